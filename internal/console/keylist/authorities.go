@@ -61,11 +61,13 @@ func Authorities(s *situation.Situation, certificates []Certificate) (tree []*Au
 	return tree
 }
 
-// issuerAmong returns the CA with the recorded key, or else the only key with the name of the issuer.
+// issuerAmong returns the CA that has certified a, or nil. named are the CAs with the name of a's issuer. recorded is the fingerprint of
+// the key that signed a's certificate, or "" if the cluster has no record of that.
 func (a *Authority) issuerAmong(named []*Authority, recorded string) *Authority {
 	if at := slices.IndexFunc(named, func(o *Authority) bool { return o.Brief.Key == recorded }); at >= 0 {
 		return named[at]
 	}
+	// The name alone decides only if no other signer is recorded, a is not a root, and all CAs with that name have the same key.
 	if recorded != "" || len(named) == 0 || a.SelfIssued() || slices.ContainsFunc(named, func(o *Authority) bool { return o.Brief.Key != named[0].Brief.Key }) {
 		return nil
 	}

@@ -10,13 +10,18 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
+// This file builds the column "Copies" of the key list: a figure such as "2 of 3", its color (the tone), and the reasons for that color.
+// The holders of a key are the nodes whose last report lists it. A key is present on a node only if that node can confirm it now. A user
+// can accept that a key stays where it is; the nodes that lack it are then no fault.
+
 // Copies summarizes on how many nodes a key is present.
 type Copies struct {
 	Mark  words.Mark // such as "2 of 3"
-	Lacks []string   // the nodes that have not reported it, by their state
-	Notes []string   // other reasons why it is not green
+	Lacks []string   // one line for each state other than present, with its nodes, such as "Offline: node2, node3"
+	Notes []string   // other reasons why Mark is not green
 
-	Updated string // the one of Lacks that names the nodes that are being updated
+	// Updated repeats the line of Lacks that begins with "Being updated". It is empty if there is no such line.
+	Updated string
 }
 
 // The tones of Copies, the worst first, and their icons.
@@ -27,13 +32,18 @@ var (
 
 const beingUpdated = "Being updated"
 
-// copiesTone returns OK only if every node that should have the key has reported it, and there are at least two.
+// copiesTone returns OK only if every node that should have the key has reported it, and there are at least two. updating says that a
+// change of the key's names or certificates is being copied, so that differences between the nodes are expected.
 func copiesTone(k *coverage.KeyCoverage, updating bool) string {
 	switch accepted := k.Accepted != nil; {
+	// A node has outdated names or certificates, or lacks the key.
 	case k.Incomplete() && !updating, k.Lacks() && !accepted:
 		return words.Bad
+	// The key would be lost with one token, its certificates differ, or a program has deleted it or its certificates on a node.
 	case k.Single() && !accepted, k.Differ && !updating, k.Deletion != nil:
 		return words.Warn
+	// Nothing needs action, but green would claim too much: a node cannot confirm its copy or is being updated, a gap or a single copy
+	// was accepted, or only one node holds the key.
 	case !k.Complete(), k.Single(), len(k.Holders) == 1:
 		return words.Mute
 	}
@@ -60,11 +70,10 @@ func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) 
 // CopiesOf counts the copies of a key on the nodes that have its slot.
 func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	var present, wanted int
-	var states []string
-	nodes := map[string][]string{}
+	var states []string            // the words in the map below, in the order of their first occurrence
+	nodes := map[string][]string{} // by the word for their state
 	seats := s.State.Slots[k.Slot].Seats
-
-	var without []string
+	var without []string // nodes that do not have the slot, and so are not counted in wanted
 	updating := s.Updating(k)
 	for _, node := range s.Names() {
 		switch _, seated := seats[node]; {
@@ -76,7 +85,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 			without = append(without, node)
 			continue
 		default:
-			if updating && k.Nodes[node] == coverage.Incomplete { // it has the key
+			if updating && k.Nodes[node] == coverage.Incomplete { // the node has the key, and only its names or certificates are on their way
 				present++
 			}
 			state := PresenceMark(s, k, node).Word
@@ -90,10 +99,13 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 
 	tone := copiesTone(k, updating)
 	c := Copies{Mark: words.Mark{Tone: tone, Icon: icons[slices.Index(tones, tone)], Word: fmt.Sprintf("%d of %d", present, wanted)}}
-	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
+
+	// No node can confirm the key now, for example a root key whose slot is closed everywhere. "0 of 3" would read as a loss, so the
+	// figure comes from the last reports. An incomplete copy is not counted as present, but shows that a node sees the key now.
+	if present == 0 && !k.Incomplete() {
 		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
 	}
-	if tone == words.Mute && present == wanted { // no copy is unconfirmed
+	if tone == words.Mute && present == wanted { // every copy is confirmed, so the icon "unknown" would be wrong
 		c.Mark.Icon = "info"
 	}
 	if tone == words.Mute && updating {
@@ -114,12 +126,13 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	return c
 }
 
+// notes returns Copies.Notes. The first says why the key counts as a single copy, if it does.
 func notes(k *coverage.KeyCoverage) (list []string) {
 	switch {
 	case !k.Single():
-	case len(k.Unverified) > 0:
+	case len(k.Unverified) > 0: // other tokens have a key of this name, which may be another key
 		list = append(list, "Matches by name only")
-	case len(k.Counted()) > 1:
+	case len(k.Counted()) > 1: // these nodes all see the same token
 		list = append(list, "One copy on "+words.And(k.Counted()))
 	default:
 		list = append(list, "Only on "+words.And(k.Counted()))

@@ -66,7 +66,8 @@ func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
 	return "Certificate for " + subject + verb
 }
 
-// entryMatcher selects the audit entries about a key, and gets the newest first. Transfers have events of their own.
+// entryMatcher returns a function that selects the audit entries about a key. It must be called for the newest entry first. It omits the
+// export and import of packages, which packageEvents lists. An entry is Scoped if it lists its keys in a field.
 func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	legacy := legacyMatcher(k)
 	slot := "slot/" + k.Slot

@@ -28,26 +28,27 @@ func legacySubject(e fsm.Entry, k *coverage.KeyCoverage) (subject string, signed
 	return subject, e.Act == "certificate.revoke" || (e.Act == "certificate.issue" && !strings.Contains(about, "fingerprint "+acts.Short(k.Key.Fingerprint)))
 }
 
-// legacyMatcher selects the audit entries that name a key, and gets the newest first. The end of a creation has the fingerprint. Where
-// it has none, as from an older program, the creation is the last one with the key's names that began before the key was seen.
+// legacyMatcher returns a function that selects the audit entries that name a key. It must be called for the newest entry first.
+//
+// The creation of a key has two entries with the same ActID: the beginning has the label and ID, and the end has the fingerprint. Older
+// versions wrote no fingerprint. The creation is then the last one with the key's names that began before the key was seen.
 func legacyMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	short := acts.Short(k.Key.Fingerprint)
 	label := fmt.Sprintf(" key %q, ", k.Key.Label)
 	slot := "slot/" + k.Slot
 
-	// the latter by act
-	found := false
-	unidentified := map[string]bool{}
+	found := false                    // the creation of the key was found
+	unidentified := map[string]bool{} // by ActID: the creation succeeded, but its end has no fingerprint
 	return func(e fsm.Entry) bool {
 		switch {
 		case e.Object == slot && e.Act == "key.create":
 			switch {
 			case found:
 				return false
-			case e.Result != fsm.Started && e.ActID != "":
+			case e.Result != fsm.Started && e.ActID != "": // the end of a creation
 				found = e.Detail == acts.KeyCreated(k.Key.Fingerprint)
 				unidentified[e.ActID] = e.Result == fsm.Done && !strings.HasPrefix(e.Detail, acts.KeyCreatedPrefix)
-			case (e.ActID != "" && !unidentified[e.ActID]) || e.Time.After(k.Since):
+			case (e.ActID != "" && !unidentified[e.ActID]) || e.Time.After(k.Since): // its end has ruled it out, or it began after the key was seen
 			case strings.Contains(e.Detail, label+"ID "):
 				found = strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
 			default:

@@ -22,6 +22,7 @@ func (c Certificate) Reader(s *situation.Situation) string {
 		if node == s.Node || !s.Seen[node].Answers || s.State.Slots[c.Slot].Seats[node].State != fsm.Active {
 			continue
 		}
+		// If the nodes have different certificates for the key, only a node that has one of the unknown ones can help.
 		if c.Keyless != nil || !c.Key.Differ || slices.ContainsFunc(s.State.Keys[c.Slot][node].Keys[c.Key.Key.Fingerprint].Certs.List(), unknown) {
 			return node
 		}
@@ -37,7 +38,7 @@ type Unread struct {
 	Nowhere int // those that no other node can read now
 }
 
-// A Reader is a node that can read some of them.
+// A Reader is a node that can read Count of the unread certificates.
 type Reader struct {
 	Node  string
 	Count int

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
+// A seatState says whether a slot can be used on one node. A seat is that node's token in the slot.
 type seatState int
 
 const (
@@ -27,6 +28,7 @@ func stateOf(t situation.Token) seatState {
 	return unavailable
 }
 
+// readSeats fills in s.seats and s.modes.
 func (s *survey) readSeats() {
 	s.seats = map[string]map[string]seatState{}
 	s.modes = map[string]string{}
@@ -45,24 +47,25 @@ func (s *survey) readSeats() {
 // A tally counts keys. Nodes that do not have a key's slot are left out.
 type tally struct {
 	all      int
-	vanished int // not counted in all
+	vanished int // keys that are on no node any more; not counted in all
 
-	// Each key is in one of these.
-	missing     int // on a node that should have it
-	incomplete  int // on such a node
+	// Whether the copies are in order. Each key is counted in the first of these that applies.
+	missing     int // a node that should have the key lacks it
+	incomplete  int // a node has the key without its current names or certificates
 	unconfirmed int // a node is offline, or the slot is closed there
 	updating    int // it, or its new names or certificates, are being copied
 	unchecked   int // the slot is deactivated on a node
 	accepted    int // seen on the others, but missing on some where people have accepted that
 	verified    int // seen on each node that should have it
 
-	unusable    int // on no node, although its slot was not deactivated
+	// Where the key can be used. A key that is usable without such a restriction is in none of these.
+	unusable    int // usable on no node, although its slot was not deactivated
 	deactivated int // only in deactivated slots
 	partly      int // usable on some of the nodes where it should be
 
-	fewest int // copies of the key that has the fewest
-	atRisk int // with one copy, where there could be more
-	hidden int // of which only the HSM knows the copies
+	fewest int // the lowest number of copies that any key has
+	atRisk int // keys that would be lost with one token, unless that is accepted or they are being copied
+	hidden int // keys whose number of copies only the HSM knows
 
 	backups map[catalog.Status]int
 }
@@ -89,6 +92,7 @@ func (t *tally) backupTotal() (n int) {
 	return n
 }
 
+// countKeys fills in s.keys and s.bySlot. It needs s.seats.
 func (s *survey) countKeys() {
 	s.keys, s.bySlot = tally{backups: map[catalog.Status]int{}}, map[string]*tally{}
 	allActive := map[string]bool{}
@@ -154,6 +158,7 @@ func (s *survey) statesOf(k coverage.KeyCoverage) (r keyStates) {
 	return r
 }
 
+// add counts a group of keys, all of which have the states r.
 func (t *tally) add(k coverage.Group, r keyStates) {
 	switch {
 	case r.missing:

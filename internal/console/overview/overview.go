@@ -68,6 +68,7 @@ type Slot struct {
 	Active           Cell
 	Copies, BackedUp Cell
 
+	// The numbers of nodes on which the slot is active, on which it was deactivated on purpose, and that have it at all.
 	activeOn, deactivated, seats int
 }
 
@@ -87,8 +88,8 @@ type survey struct {
 	*situation.Situation
 	backups situation.Backups
 	seats   map[string]map[string]seatState // by slot and node
-	modes   map[string]string               // of the slots that have one on all nodes
-	keys    tally
+	modes   map[string]string               // authentication modes, of the slots that have the same one on all nodes
+	keys    tally                           // of the whole cluster
 	bySlot  map[string]*tally
 
 	backupFollows bool // the backups lack only what has just changed

@@ -14,11 +14,13 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// The first steps are a checklist for a new cluster on the status page. Each step is derived from the current state.
+
 // A StepState says how far one of the first steps is.
 type StepState string
 
-// States of a step. One that is unconfirmed was taken, and cannot be verified now. That is a matter for alerts, so it does not bring
-// the list back: otherwise each restart of a node would.
+// States of a step. An unconfirmed step was taken, but cannot be verified now. Alerts report that, so an unconfirmed step does not make
+// the checklist reappear: otherwise each restart of a node would.
 const (
 	Open        StepState = "open"
 	Unconfirmed StepState = "unconfirmed"
@@ -171,6 +173,8 @@ func (s *survey) keyStep() Step {
 
 func (s *survey) backupStep() Step {
 	b := s.backups
+	// Both are the index of a destination off the nodes that has a backup. A working one also has no fault now: the mark of a single
+	// destination is gray ("Stored") at best.
 	stored := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() })
 	working := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() && r.Mark.Tone == mute })
 	switch {
@@ -261,7 +265,7 @@ func (s *survey) officers() (list []fsm.Account) {
 	return list
 }
 
-// officerStep counts only those who have logged in and chosen a password: until then, the account is that of who created it.
+// officerStep counts only officers who have logged in and chosen a password. Until then, whoever created the account can use it.
 func (s *survey) officerStep() Step {
 	all := s.officers()
 	own := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return a.MustChange })

@@ -34,6 +34,7 @@ func (s *survey) verdict(alerts []situation.Alert) words.Mark {
 
 // unknown says what could be wrong although there is no alert, or returns "".
 func (s *survey) unknown() string {
+	// The slots that some node has, but whose keys no node has listed yet.
 	unlisted := slices.DeleteFunc(s.SlotLabels(), func(label string) bool {
 		for _, inv := range s.State.Keys[label] {
 			if len(inv.Keys) > 0 || !inv.Reported.IsZero() {
@@ -55,6 +56,7 @@ func (s *survey) unknown() string {
 	return ""
 }
 
+// keyVerdict says whether the keys are usable, and then whether they are backed up. It does not consider alerts.
 func (s *survey) keyVerdict() words.Mark {
 	t := s.keys
 	switch {
@@ -129,12 +131,14 @@ func (s *survey) awaitsBackup(alerts []situation.Alert) bool {
 	return slices.ContainsFunc(alerts, func(a situation.Alert) bool { return slices.ContainsFunc(a.Problems(), situation.Problem.AwaitsBackup) })
 }
 
+// justChanged reports whether the last audit entry is so recent that its automatic backup may still be running.
 func (s *survey) justChanged() bool {
 	log := s.State.Audit
 	return len(log) > 0 && s.Now.Sub(log[len(log)-1].Time).Abs() <= situation.UsualBackup
 }
 
-// unlessFollowing turns a warning about backups gray while the next one is about to end it. It does not turn green.
+// unlessFollowing turns a warning about backups gray if the automatic backup that will end the warning is about to follow. The mark does
+// not turn green before that backup is stored.
 func (s *survey) unlessFollowing(m words.Mark) words.Mark {
 	if s.backupFollows && m.Tone == warn {
 		m.Tone = mute
@@ -143,7 +147,8 @@ func (s *survey) unlessFollowing(m words.Mark) words.Mark {
 	return m
 }
 
-// backupVerdict has no word if everything is backed up on another machine, for any HSM.
+// backupVerdict says what the backups lack. Its word is empty if everything is backed up on another machine, and a restore needs no
+// particular device.
 func (s *survey) backupVerdict() words.Mark {
 	switch c, n := s.backups.Coverage, s.keys.backups; {
 	case s.backups.Code == nil:
@@ -190,7 +195,7 @@ func of(total int, what string) string { return fmt.Sprintf("of %d %s", total, w
 // nodeTile expects the nodes in the order of severity, the worst first.
 func (s *survey) nodeTile(nodes []Node) Tile {
 	t := Tile{Title: "Nodes", Path: "/cluster", Unit: of(len(nodes), "online"), Mark: mark(ok, "All healthy")}
-	like := 0
+	like := 0 // nodes with the same mark as the worst one
 	for _, n := range nodes {
 		if n.Online {
 			t.Count++
@@ -240,7 +245,7 @@ func worstStates(nodes []Node) string {
 
 func (s *survey) slotTile(slots []Slot) Tile {
 	t := Tile{Title: "Slots", Path: "/slots", Unit: of(len(slots), "active")}
-	count := map[string]int{}
+	count := map[string]int{} // slots that are not active on all their nodes, by tone
 	partial := 0
 	mixed := 0
 	for _, row := range slots {

@@ -39,7 +39,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		var nodes situation.SomeNodes
 		for _, g := range slots.Guests(v.State, label) {
-			if !g.Custodians { // those are among the needs of their node
+			if !g.Custodians { // custodianWaits lists the tokens that custodians must admit
 				nodes = append(nodes, g.Node)
 			}
 		}
@@ -72,7 +72,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	type need struct{ slot, purpose string }
 	var order []need
 	nodes := map[need]situation.SomeNodes{}
-	least := map[need]acts.ShareNeed{}
+	least := map[need]acts.ShareNeed{} // of the node that has the fewest shares so far
 	for _, name := range v.Names() {
 		for _, n := range v.NeedsOf(name) {
 			if n.Purpose == acts.ForOpening && n.Have == 0 && v.State.Slots[n.Slot].Seats[name].ClosedBy != "" {
