@@ -102,9 +102,11 @@ func ReloadSummary(r node.Reloaded) string {
 	return cmp.Or(strings.Join(sentences, " "), "No setting has changed.")
 }
 
-// A part applies settings in two steps, so that an invalid file changes nothing: prepare does all that can fail, and commit
-// cannot fail. An error refuses a reload that changes the part's settings. Otherwise, and at startup, it blocks no other part,
-// and commit runs unless it is nil.
+// A part applies some settings in two steps, so that an invalid file changes nothing: prepare does all that can fail, and commit cannot
+// fail.
+//
+// If prepare fails for a part whose settings have changed, the whole reload is refused. If they have not changed, or at startup, the
+// error is only reported: the other parts are applied, and so is this part's commit unless it is nil.
 type part struct {
 	settings []string
 	prepare  func(config.File) (commit func(), err error)

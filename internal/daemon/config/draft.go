@@ -217,7 +217,7 @@ type entry struct {
 	start, value, end int
 }
 
-// entries lists the text's entries up to the first syntax error, which verified reports.
+// entries lists the text's entries up to the first syntax error, which verify reports.
 func (d *Draft) entries() (list []entry) {
 	var p unstable.Parser
 	p.Reset([]byte(d.text))
@@ -247,5 +247,5 @@ func (d *Draft) entries() (list []entry) {
 	return list
 }
 
-// quote writes a TOML string. Go's escapes differ only for control characters and invalid UTF-8, which verified then refuses.
+// quote writes a TOML string. Go's escapes differ only for control characters and invalid UTF-8, which verify then refuses.
 func quote(s string) string { return strconv.Quote(s) }

@@ -134,6 +134,7 @@ func (c *checker) denied(path string, mode uint32) error {
 	}
 
 	user := c.Account.User
+	// Choose the remedy. In the first case, the file's group is not root's and has the permission, so the user only has to join it.
 	gid := info.Sys().(*syscall.Stat_t).Gid
 	switch {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:

@@ -143,7 +143,8 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 			continue
 		}
 
-		// The directory may be shared with programs of other users.
+		// The directory may be shared with programs of other users, so a token of another user is only a warning. A token that belongs
+		// to root or to the daemon's user fails the check.
 		result := Warning
 		if info, err := os.Stat(path); err != nil || slices.Contains([]uint32{0, c.Account.UID}, info.Sys().(*syscall.Stat_t).Uid) {
 			result = Failed

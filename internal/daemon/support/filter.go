@@ -35,8 +35,8 @@ var (
 // minSecret is the length of the shortest PIN. Replacing shorter values would destroy the text.
 const minSecret = 4
 
-// HideValues treats the values in settings as secrets, except paths and those that occur in public. The settings need not be
-// well-formed.
+// HideValues makes f remove the values in settings, the text of a configuration file, which need not be well-formed. Paths are exempt,
+// and so are values that occur in the text public.
 func (f *Filter) HideValues(settings, public string) {
 	for _, v := range value.FindAllString(comment.ReplaceAllString(settings, ""), -1) {
 		if s, err := strconv.Unquote(v); err == nil && v[0] == '"' {
@@ -48,6 +48,8 @@ func (f *Filter) HideValues(settings, public string) {
 	}
 }
 
+// hide makes f remove a secret, both as it is and as a log would escape it. It ignores a value that is very short, is a path, or occurs
+// in the text public.
 func (f *Filter) hide(secret, public string) {
 	if len(secret) < minSecret || strings.Contains(public, secret) || isPath(secret) {
 		return
@@ -76,6 +78,8 @@ func (f *Filter) Text(s string) string {
 	}
 
 	s = excerpt.ReplaceAllString(s, "$1 "+hidden)
+	// Of a URL, only the scheme (m[1]) and the host (m[2]) stay. Its user and password are dropped, and the rest (m[3]) is hidden,
+	// unless it is only punctuation or is hidden already.
 	return address.ReplaceAllStringFunc(s, func(url string) string {
 		m := address.FindStringSubmatch(url)
 		path := strings.TrimRight(m[3], `/.,:;)'\`)

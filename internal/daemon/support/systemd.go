@@ -19,8 +19,10 @@ const Unit = "keyferry.service"
 const unitDirs = "/etc/systemd/system.control:/run/systemd/system.control:/etc/systemd/system:/run/systemd/system:" +
 	"/usr/local/lib/systemd/system:/usr/lib/systemd/system:/lib/systemd/system"
 
-// UnitFiles returns the unit and its drop-ins, without comments and without values that could be secret. The filter learns those
-// values. It reads the files itself, because systemctl needs a running systemd.
+// UnitFiles returns the unit and its drop-ins, without comments and without values that could be secret. It also adds the secrets that
+// it finds to f, so that f removes them from the other parts of the bundle, such as the log.
+//
+// It reads the files itself, because systemctl needs a running systemd.
 func UnitFiles(f *Filter) (string, error) {
 	var units, dropIns []string
 	for _, dir := range filepath.SplitList(cmp.Or(os.Getenv("SYSTEMD_UNIT_PATH"), unitDirs)) {
@@ -58,8 +60,8 @@ var (
 	unitComment = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?`)
 	section     = regexp.MustCompile(`^\[(Unit|Service|Install)\]$`)
 	directive   = regexp.MustCompile(`^([A-Z][A-Za-z]+)\s*=\s*(.*)`)
-	ownCommand  = regexp.MustCompile(`^[-+!]*/\S*/keyferry [\w /.=-]*$`)
-	assignment  = regexp.MustCompile(`[=:]([^\s"']+)`)
+	ownCommand  = regexp.MustCompile(`^[-+!]*/\S*/keyferry [\w /.=-]*$`) // a command line that runs keyferry, with plain arguments
+	assignment  = regexp.MustCompile(`[=:]([^\s"']+)`)                   // the value in NAME=value or NAME:value
 
 	// harmless are the directives whose values are shown. Any other is hidden, also a mistyped one.
 	harmless = regexp.MustCompile(`^((Protect|Private|Restrict|Limit|Memory|SystemCall|Device|Timeout|Restart|Kill|OOM|CPU|Tasks|` +
@@ -69,7 +71,7 @@ var (
 		`LockPersonality|ProcSubset|RemoveIPC|EnvironmentFile|LoadCredential|LoadCredentialEncrypted|StandardOutput|StandardError)$`)
 )
 
-// unit filters one file.
+// unit returns the text of a unit file or drop-in without its comments, and with every value hidden that is not known to be harmless.
 func (f *Filter) unit(text string) string {
 	text = strings.TrimPrefix(strings.ReplaceAll(text, "\r\n", "\n"), "\ufeff")
 	text = strings.ReplaceAll(unitComment.ReplaceAllString(text, ""), "\\\n", " ")
@@ -81,11 +83,14 @@ func (f *Filter) unit(text string) string {
 		case line == "":
 			continue
 		case section.MatchString(line):
-		case m == nil:
+		case m == nil: // not a directive, so it could be anything
 			line = hidden
+		// m[1] is the name of the directive, and m[2] its value. These lines stay as they are.
 		case m[2] == "", harmless.MatchString(m[1]), strings.HasPrefix(m[1], "Exec") && ownCommand.MatchString(m[2]):
 		default:
 			line = m[1] + "=" + hidden
+			// A line such as Environment=PIN=1234 contains a secret that a log may quote, so the filter must remove it there too. A
+			// value that is part of the unit's name, such as "keyferry", is no secret.
 			for _, a := range assignment.FindAllStringSubmatch(m[2], -1) {
 				f.hide(a[1], Unit)
 			}
