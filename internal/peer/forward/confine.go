@@ -11,8 +11,9 @@ import (
 	"golang.org/x/net/html/atom"
 )
 
-// A Confinement makes HTML from another node safe to show within this node's console. That node may be compromised, and the page has
-// the session of this one: so it gets no scripts, styles or embedded content, and its forms go nowhere but back to it.
+// A Confinement makes HTML from another node safe to show within this node's console. The other node may be compromised, and the browser
+// shows its page with the user's session on this node. So the page gets no scripts, styles or embedded content, and its forms can be
+// sent only to the node that it came from.
 type Confinement struct {
 	Prefix string                 // of the addresses that lead to that node: /on/NODE
 	Base   *url.URL               // the page, as that node names it

@@ -27,7 +27,7 @@ const Path = "/node/v1/forward"
 type Peer struct {
 	h    *acts.Host
 	deps Deps
-	seen replay.Seen
+	seen replay.Seen // the requests that were received, so that none is accepted twice
 
 	mu     sync.Mutex
 	signed signedKey // kept, so that the HSM signs it only once
@@ -63,7 +63,8 @@ type Request struct {
 	Review Reviewing `json:"review,omitzero"`
 }
 
-// Reviewing says how a form is reviewed. An older node ignores it, and acts.
+// Reviewing says whether the user is shown the consequences of a form, the review, before it is carried out. An older node ignores this,
+// and carries out the form.
 type Reviewing struct {
 	Wanted bool     `json:"wanted,omitempty"`
 	Nodes  []string `json:"nodes,omitempty"` // that the form selects; the sender then shows the review
@@ -78,7 +79,8 @@ type Login struct {
 	Origin  string `json:"origin"` // address and browser, for the audit log
 }
 
-// A head precedes the body, which is bound to all of it.
+// A head is the first frame of a forwarded request. The encryption of the body covers the whole head, so a changed head makes the body
+// unreadable.
 type head struct {
 	Cluster string `json:"cluster"`
 	From    string `json:"from"`

@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// A user can send one form to several nodes. This file classifies the answer of each node, and keeps the results for the page that shows
+// them.
+
 // An Outcome is the result of a form on one node.
 type Outcome string
 
@@ -114,7 +117,9 @@ func (r *Result) classifyError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each sees the earlier changes. It stops as guess.InTurn does, and at a review.
+// Each runs a form on one node after the other, so that each node sees the earlier changes. triesCode says that the form contains an
+// authentication code. The remaining nodes are skipped once a node asks for a review, or its token has refused the code or may have. So
+// a typing error uses up an attempt on only one token.
 func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) (results []Result) {
 	left := guess.InTurn(nodes, func(node string) bool {
 		a, err := run(node)
@@ -128,8 +133,8 @@ func Each(nodes []string, triesCode bool, run func(node string) (Answer, error))
 	return results
 }
 
-// Rejection returns the name of the form and its errors, if every node that had something to do has sent it back. An error that not all
-// selected nodes have found begins with the name of its node.
+// Rejection returns the name of the form and its errors, if every node that tried the form has sent it back with errors. An error begins
+// with the name of its node, unless several nodes tried the form and all of them found that error.
 func Rejection(results []Result) (form string, list []FieldError) {
 	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool {
 		return slices.Contains([]Outcome{Unchanged, Offline, Older, Skipped}, r.Outcome)

@@ -13,8 +13,10 @@ import (
 )
 
 // A request is a series of frames, each after its length in four bytes: the head and, for POST, the encapsulated key of HPKE and the
-// chunks of the body. An empty chunk ends the body, so that one that was cut off is noticed. Mutual TLS is between the processes; half
-// of the sealing key is in the target's HSM, which keeps codes from an attacker who has only a TLS key.
+// chunks of the body. An empty chunk ends the body, so that a body that was cut off is noticed.
+//
+// The body is encrypted in addition to mutual TLS, because it may contain authentication codes. Half of the target's sealing key is in
+// its HSM, so an attacker who has only a TLS key cannot read them.
 
 const (
 	chunkSize = 64 << 10
@@ -37,6 +39,7 @@ func readFrame(r io.Reader, most uint32) ([]byte, error) {
 	return b, nil
 }
 
+// info returns the info parameter of HPKE, which binds the body to the head.
 func info(head []byte) []byte { return slices.Concat([]byte("keyferry forward v1\n"), head) }
 
 // chunks reads what next returns, up to and including the last chunk.

@@ -17,6 +17,7 @@ func Summary(results []Result) string {
 	}
 
 	names := text.And(slices.Sorted(slices.Values(nodes)))
+	// said has the sentences of each node. ofAll has the same sentences, with all names in place of the node's own.
 	said := make([][]string, len(results))
 	ofAll := make([][]string, len(results))
 	for i, r := range results {

@@ -21,26 +21,28 @@ const (
 
 // A Book holds what this node has found out about the addresses of the others. It is not stored, because the cluster soon records them.
 type Book struct {
-	quiet time.Duration
+	quiet time.Duration // a process that has not called for so long counts as gone
 
 	mu    sync.Mutex
 	nodes map[string]*node
 }
 
+// A node is what is known of the processes that use one node's name. An instance identifies one such process.
 type node struct {
 	callers []*caller
 
 	instance string    // the process that answered last
 	asked    time.Time // when that check began
 
-	recorded, found string // found is used as long as the cluster has recorded the other
+	// The node is reached at the address found for as long as the cluster's record of its address equals recorded.
+	recorded, found string
 }
 
 // A caller is a process that checks the health of this node.
 type caller struct {
 	instance, address string
-	first, last       time.Time
-	overlaps          int // its calls after another process has answered
+	first, last       time.Time // of its calls since it was last quiet
+	overlaps          int       // its calls after another process has answered
 }
 
 func (c *caller) clone() bool { return c.overlaps >= cloneCalls }
@@ -74,6 +76,7 @@ func (b *Book) Called(name, instance, address string, now time.Time) {
 	}
 
 	c.last = now
+	// Another process has answered for this node since the caller began to call, so both may be running.
 	if n.instance != instance && n.asked.After(c.first) {
 		c.overlaps++
 	}

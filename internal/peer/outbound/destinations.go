@@ -44,6 +44,7 @@ func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name stri
 
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
+	// Stored secrets are kept only if that cannot disclose them to another server. s has the secrets that were entered now.
 	switch stays := q.KeepSecrets && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
 		s = kept

@@ -23,8 +23,8 @@ type Manager struct {
 	h    *acts.Host
 	deps Deps
 
-	following  sync.Mutex
-	incomplete bool // a secret may be missing
+	following  sync.Mutex // serializes update and sweep, and guards incomplete
+	incomplete bool       // a secret may be missing
 }
 
 // Deps holds the dependencies of a Manager.
@@ -110,14 +110,15 @@ func (s settings) origin(id string) string {
 	return ""
 }
 
-// update takes the settings from the current state. With again, it also asks for missing secrets if nothing has changed.
-// It fetches secrets first, so that a new destination does not begin with a failure.
+// update takes the settings from the current state. If again is set, it asks other nodes for missing secrets even if the settings are
+// unchanged. It fetches secrets first, so that a new destination does not begin with a failure.
 func (m *Manager) update(ctx context.Context, again bool) {
 	m.following.Lock()
 	defer m.following.Unlock()
 	s := m.h.State()
 	current := m.get()
 	next := settingsOf(s)
+	// The state is empty or older than the stored copy, as while the node replays its log.
 	if s.Cluster.ID == "" || (next.History == current.History && next.Index < current.Index) {
 		return
 	}
@@ -190,6 +191,7 @@ func (m *Manager) sweep() {
 	defer m.following.Unlock()
 	s := m.h.State()
 	current := m.get()
+	// Without a majority, or before update has caught up, the list of needed secrets may be out of date.
 	if !m.h.Cluster.Status().Quorum || !settingsOf(s).equal(current) {
 		return
 	}

@@ -34,7 +34,8 @@ type settings struct {
 	Recipients   []fsm.Recipient   `json:"recipients"`
 	Secrets      []string          `json:"secrets"` // IDs, also of requests that wait for approval
 
-	// A node that starts, or catches up, passes through earlier states. Following them would delete secrets.
+	// History (the cluster and its generation) and Index say from which state the settings were taken. A node that starts or catches up
+	// passes through earlier states, which it must ignore: following them would delete secrets.
 	History string `json:"history"`
 	Index   uint64 `json:"index"`
 }

@@ -56,7 +56,8 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 		r.Address = cmp.Or(r.Address, old.Address)
 	}
 
-	// Otherwise anyone who may change a recipient could have its password sent to another server.
+	// Stored secrets are kept only while the server, the user and the encryption stay the same. Otherwise anyone who may change a
+	// recipient could have its password sent to another server.
 	same := r.Kind == old.Kind && r.Address == old.Address && r.User == old.User && r.TLS == old.TLS && r.Issuers == old.Issuers
 	if kept, missing := m.vault.get(old.Secret); q.KeepSecrets && same && missing == nil {
 		s = secrets{Salt: kept.Salt, URL: cmp.Or(s.URL, kept.URL), Password: cmp.Or(s.Password, kept.Password), Bearer: cmp.Or(s.Bearer, kept.Bearer),
@@ -94,7 +95,8 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 	return m.h.State().Recipients[name], nil
 }
 
-// checkEncrypted words two rules of package send without the settings of the configuration file.
+// checkEncrypted refuses an http URL that was not allowed explicitly, and a password that would travel unencrypted. Package send checks
+// the same, but its errors name settings of the configuration file, which a form does not have.
 func checkEncrypted(r fsm.Recipient, s secrets) error {
 	host, _, _ := net.SplitHostPort(r.Address)
 	u, err := url.Parse(r.Address)

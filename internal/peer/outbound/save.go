@@ -13,7 +13,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// save stores new secrets, sets their ID in the command unless it has one, and applies it.
+// save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
+// field to their ID.
 func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s secrets, id *string) error {
 	if content := s.encode(); content != nil && *id == "" {
 		if err := m.vault.put(content); err != nil {
@@ -24,7 +25,7 @@ func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s 
 	return m.apply(ctx, actor, cmd)
 }
 
-// apply returns once this node uses the result, so that a test can follow.
+// apply returns once this node uses the new settings, so that the user can test them at once.
 func (m *Manager) apply(ctx context.Context, actor fsm.Actor, cmd fsm.Command) error {
 	index, err := m.h.Cluster.Apply(ctx, cmd, actor)
 	if err != nil {
