@@ -43,13 +43,15 @@ type record struct {
 	Restoring         *struct{}
 }
 
+// member reports whether the node has finished joining a cluster, and is neither leaving it nor being restored. r may be nil.
 func (r *record) member() bool { return r != nil && r.Complete && !r.Leaving && r.Restoring == nil }
 
+// An inspector builds a Report. Its methods store, key, cluster, notes and storedPackages each check one part of the directory.
 type inspector struct {
 	Report
 	rec      *record          // nil if there is none, or it cannot be read
 	packages map[string]int64 // the sizes of stored packages, by digest
-	denied   error
+	denied   error            // the first error that is a lack of permission
 }
 
 // Inspect checks the files in a data directory, and changes nothing. It fails only if it may not read one: that is no damage.
@@ -88,6 +90,7 @@ func (in *inspector) add(path string, err error, grade Grade, remedy, aside stri
 	in.Findings = append(in.Findings, Finding{path, problem, grade, remedy, aside})
 }
 
+// store checks the node's database, and reads the identity record and the records of packages from it.
 func (in *inspector) store() {
 	path := in.path(storeFile)
 	err := boltfile.Walk(path, in.record)
@@ -97,7 +100,7 @@ func (in *inspector) store() {
 		in.InUse = true
 		in.add(path, errInUse, Unchecked, stopToCheck, "")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, files.ErrEmpty):
-		if wasMember || slices.ContainsFunc(nodekey.Files(), in.has) { // the store is created first
+		if wasMember || slices.ContainsFunc(nodekey.Files(), in.has) { // a node creates the store before these files, so it is not new
 			in.loseIdentity(path, err)
 		}
 	case err != nil && !errors.Is(err, boltfile.ErrHeader):
@@ -105,7 +108,7 @@ func (in *inspector) store() {
 		in.loseIdentity(path, err)
 	case in.rec == nil && wasMember:
 		in.loseIdentity(path, errors.New("is that of a new node, but the other files are those of a member"))
-	case err != nil:
+	case err != nil: // only one of the two headers is damaged
 		in.add(path, err, Mended, "The node starts with it. Check that its slots can be activated, and check the disk.", "")
 	}
 }
@@ -131,12 +134,13 @@ func (in *inspector) record(bucket string, key, value []byte) error {
 	case !json.Valid(value):
 		err = errors.ErrUnsupported
 	}
-	if err != nil { // which could quote the record
+	if err != nil { // its text is dropped, because it could quote the record
 		return fmt.Errorf("is damaged in its part %q", bucket)
 	}
 	return nil
 }
 
+// key checks the node key, by decrypting the code of the admin token if the store has that.
 func (in *inspector) key() {
 	var sample []byte
 	if in.rec != nil {
@@ -156,8 +160,9 @@ func (in *inspector) key() {
 	}
 }
 
+// cluster checks the Raft log and the snapshots.
 func (in *inspector) cluster() {
-	if in.rec != nil && (in.rec.Leaving || in.rec.Restoring != nil) { // the start replaces it
+	if in.rec != nil && (in.rec.Leaving || in.rec.Restoring != nil) { // the next start replaces the cluster's data anyway
 		return
 	}
 
@@ -189,11 +194,11 @@ func (in *inspector) cluster() {
 		lose(c.Log, Mended, "When the node starts, it takes the cluster's data from the other nodes.")
 	}
 
-	for _, f := range c.Lost {
+	for _, f := range c.Lost { // damaged snapshots that the log needs
 		lose(f, Repairable, runRepair)
 	}
 
-	for _, f := range c.Spare {
+	for _, f := range c.Spare { // damaged snapshots that are not needed
 		if in.InUse {
 			in.add(f.Path, f.Err, Repairable, `The running node does not read it. "keyferry repair --dry-run" says more once the daemon is stopped.`, "")
 		} else if !in.rejoining {
@@ -201,6 +206,7 @@ func (in *inspector) cluster() {
 		}
 	}
 
+	// Without the mark, the node has only the state of its last snapshot until the cluster has a leader.
 	if c.Mark.Err != nil && !in.rejoining {
 		in.Behind = true
 		in.add(c.Mark.Path, c.Mark.Err, Mended, "The node writes it again once the cluster has a leader, and waits until then.", "")
@@ -211,6 +217,7 @@ func (in *inspector) cluster() {
 func (in *inspector) notes() {
 	const remedy = "The node writes it again when it starts."
 	member := in.rec.member() || (in.InUse && in.has(clusterDir))
+	// A damaged file is always reported, but a missing one only for a member.
 	missed := func(err error) bool { return err != nil && (member || !errors.Is(err, fs.ErrNotExist)) }
 
 	path := in.path(memberFile)

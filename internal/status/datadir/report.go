@@ -35,7 +35,7 @@ type Report struct {
 	Alone    bool      // the node is a member, and knows no other
 	Behind   bool      // the node starts with an older state than it had
 
-	identityLost bool // the store or the node key is
+	identityLost bool // the store or the node key is lost
 	rejoining    bool // the node has no state of its own, and has not caught up
 }
 

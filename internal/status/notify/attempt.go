@@ -33,16 +33,18 @@ func (b *tracker) plan(s NodeState) (list []attempt) {
 			continue
 		}
 
+		// A recipient that forgets open problems gets them again after a failure, and in the last round before its interval is over.
 		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
 		due := l.due(r, repeat)
 		retry := b.retries.of(r.Name)
 		wait := r.Next.Sub(at)
 
-		// A wait longer than MaxRetry means that a clock was set back.
+		// After a failure, wait until r.Next, unless the messages or the recipient's settings have changed. A wait longer than MaxRetry
+		// means that a clock was set back, and is ignored.
 		if len(due) == 0 || (wait > 0 && wait <= t.MaxRetry && !retry.changed(due)) {
 			continue
 		}
-		if r.Failures > 0 && retry.renewedBy != "" { // that node goes first
+		if r.Failures > 0 && retry.renewedBy != "" { // try first the node that has reloaded or tested the recipient
 			r.By = retry.renewedBy
 			r.Failures = 0
 		}

@@ -10,6 +10,16 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
+// A ledger records the problems, and which recipient was told of which. Its record of one occurrence of a problem is a notice, which
+// goes through these stages:
+//
+//   - It begins when a node first finds the problem.
+//   - It is raised once the problem has lasted long enough to be reported. Told lists the recipients that have received it.
+//   - It ends once the problem has been resolved for long enough. Owed lists the recipients that have yet to receive the end.
+//   - It is dropped when no recipient is owed its end.
+//
+// If only one node can see a problem, that node is the witness of the notice, and only the witness can say that it is resolved.
+//
 // The functions in this file read no clock and do no I/O.
 
 // A ledger is a copy of fsm.Notices that may be changed. The slices in its entries are shared with the original.
@@ -75,7 +85,8 @@ var severities = []string{"info", "warn", "bad"}
 // rank returns a higher number for a more urgent severity, and -1 for an unknown one.
 func rank(severity string) int { return slices.Index(severities, severity) }
 
-// wants reports whether a recipient gets a notice. It always gets the notice of its own failure, so that a delivery can end that.
+// wants reports whether a recipient gets a notice. A recipient always gets the notice that it is failing itself: there is then always
+// something to retry, and only a successful delivery ends that problem.
 func wants(r fsm.NoticeRecipient, n fsm.Notice) bool {
 	if n.Kind == KindApproval {
 		return r.Approvals
@@ -93,22 +104,23 @@ func Failing(r fsm.NoticeRecipient) bool { return r.Failures >= 4 }
 // A clusterReport combines the reports of the nodes in one round.
 type clusterReport struct {
 	now      time.Time
-	outlets  map[string][]Outlet // of each node that has answered
-	found    []Problem           // the most urgent first
-	resolved map[string]bool     // by ID
-	gone     func(node string) bool
-	admits   func(Problem) bool // whether a notice for it may begin, or be raised, in this ledger
+	outlets  map[string][]Outlet    // of each node that has answered
+	found    []Problem              // the most urgent first
+	resolved map[string]bool        // by ID
+	gone     func(node string) bool // whether a node is no longer a member
+	admits   func(Problem) bool     // whether a notice for it may begin, or be raised, in this ledger
 }
 
 // updateRecipients updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
 // If the configurations of two nodes differ, a recipient gets the messages that either selects.
 func (l *ledger) updateRecipients(o clusterReport) {
-	met := map[string]fsm.NoticeRecipient{}
+	met := map[string]fsm.NoticeRecipient{} // the new recipients, by name
 	for _, r := range l.Recipients {
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool {
 			_, answered := o.outlets[node]
 			return answered || o.gone(node)
 		})
+		// Start from the narrowest selection, which the reports below widen.
 		if len(r.Nodes) == 0 {
 			r.Severity = "bad"
 			r.Approvals = false
@@ -129,12 +141,12 @@ func (l *ledger) updateRecipients(o clusterReport) {
 			if r.Repeat == 0 || (out.Repeat > 0 && out.Repeat < r.Repeat) {
 				r.Repeat = out.Repeat
 			}
-			if out.Since.After(r.Delivered) { // that was with other settings
+			if out.Since.After(r.Delivered) { // the last delivery was made with earlier settings
 				r.Delivered = time.Time{}
 				r.By = ""
 			}
 
-			if r.Delivered.IsZero() && !out.Delivered.IsZero() { // a test, which the node forgets when it restarts
+			if r.Delivered.IsZero() && !out.Delivered.IsZero() { // record a test message, which the node forgets when it restarts
 				r.Delivered = out.Delivered
 				r.By = node
 			}
@@ -151,8 +163,11 @@ func (l *ledger) updateRecipients(o clusterReport) {
 	}
 }
 
-// updateNotices begins, raises and ends notices. quiet maps a key to the time since which its problem is absent; next replaces it in
-// the next round. It is not in the ledger, so a new leader waits the whole time again. left counts the problems that had no room.
+// updateNotices begins, raises and ends notices.
+//
+// quiet says, by the key of an open notice, since when its problem has been absent. The caller passes next as quiet in the following
+// round. These times are not in the ledger, so a new leader waits the whole of t.Clear again. left counts the problems for which the
+// ledger had no room.
 func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.Time) (next map[string]time.Time, left int) {
 	open := l.open()
 	found := map[string]bool{}
@@ -168,9 +183,10 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 			n = fsm.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
 		case rank(f.Severity) > rank(n.Severity):
 			n.Severity = f.Severity
-			n.Told = nil
+			n.Told = nil // all recipients are told again, with the higher severity
 		}
 
+		// The witness changes only if the former one no longer sees the problem, or is no longer a member.
 		if !known || o.resolved[f.ID] || o.gone(n.Witness) {
 			n.Witness = f.Witness
 		}
@@ -266,7 +282,8 @@ func without(names []string, drop func(string) bool) []string {
 	return names
 }
 
-// due returns the notices to send to a recipient, oldest first. With repeat, it includes open notices that were already sent.
+// due returns the notices to send to a recipient, oldest first: the ends that it is owed, and the raised notices that it wants and has
+// not been told. With repeat, it includes open notices that were already sent.
 func (l *ledger) due(r fsm.NoticeRecipient, repeat bool) (list []fsm.Notice) {
 	for _, n := range l.List {
 		again := repeat || (Failing(r) && aboutItself(r, n))
@@ -286,7 +303,7 @@ func oldestFirst(a, b fsm.Notice) int {
 type result struct {
 	recipient string
 	accepted  []fsm.Notice // as they were when they were sent
-	by        string
+	by        string       // the node that sent the last accepted message
 	failed    bool
 	at        time.Time
 
@@ -301,7 +318,7 @@ func (l *ledger) recordResult(res result, t Timing) {
 		return
 	}
 
-	news := r.Failures > 0
+	news := r.Failures > 0 // whether the result changes the ledger
 	for _, sent := range res.accepted {
 		n, there := l.List[sent.Key()]
 		switch {
@@ -326,6 +343,8 @@ func (l *ledger) recordResult(res result, t Timing) {
 		r.Next = time.Time{}
 		return
 	}
+	// The wait doubles with each failure, up to MaxRetry or the recipient's interval of repetition. A longer pause that the recipient
+	// has asked for takes precedence.
 	r.Next = res.at.Add(max(res.pause, min(t.Retry<<min(r.Failures, 16), t.MaxRetry, cmp.Or(r.Repeat, t.MaxRetry))))
 	r.Failures++
 }

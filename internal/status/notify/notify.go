@@ -52,7 +52,7 @@ type Partial struct{ Err error }
 
 func (p Partial) Error() string { return p.Err.Error() }
 
-// Interrupted is the error of a Send after which it matters how the next attempt begins.
+// Interrupted is the error of a Send that tells the next attempt where to continue, and how long to wait first.
 type Interrupted struct {
 	Err      error
 	Accepted int           // so many of the first messages were delivered
@@ -97,7 +97,7 @@ type NodeState struct {
 	Notifying []string // those of them that have recipients
 }
 
-// A Role determines which problems a node reports.
+// A Role determines which problems a node reports, and in which ledger it records them. ledger.go explains ledgers and notices.
 type Role int
 
 // Roles.

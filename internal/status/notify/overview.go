@@ -128,6 +128,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		l := newLedger(notices)
 		waiting := map[string][]string{}
 		for _, to := range l.Recipients {
+			// A node counts as offline unless it has reported, or is online and has no recipients any more.
 			offline := without(to.Nodes, func(node string) bool {
 				_, answered := reports[node]
 				return answered || (slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node))
@@ -138,7 +139,8 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 
 			v := view(to.Name)
 			v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
-			if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) { // it was for other settings
+			// The ledger's last delivery counts only if the recipient's settings were not saved after it.
+			if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) {
 				v.delivered(to.Delivered, to.By)
 			}
 			if to.Failures > v.Failures {
@@ -212,7 +214,8 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by fsm.
 	return results
 }
 
-// Conceal is for access.Filter.
+// Conceal implements the filter for isolated slots, access.Filter. It returns the notice without the names that h hides, and reports
+// whether the notice may be shown at all.
 func (v NoticeView) Conceal(h access.Hidden) (NoticeView, bool) {
 	hidden, recorded := h.Objects["notice/"+v.ID]
 	shown := !hidden && !h.NamesSlot(v.Text) && (recorded || !h.Mentions(v.Text))

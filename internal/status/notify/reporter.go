@@ -20,7 +20,7 @@ type Reporter struct {
 	log    *slog.Logger
 
 	mu                sync.Mutex
-	fixed, added      []Recipient
+	fixed, added      []Recipient              // from the configuration file, and added for the whole cluster
 	recipients        []Recipient              // of both kinds
 	outlets           []Outlet                 // in the same order
 	own               fsm.Notices              // the node's own ledger
@@ -82,6 +82,7 @@ func (r *Reporter) combine() {
 	}
 }
 
+// same reports whether o and p are the same recipient with the same destination, so that the results of one apply to the other.
 func (o Outlet) same(p Outlet) bool {
 	return o.Name == p.Name && o.Kind == p.Kind && o.Where == p.Where && o.Unusable == p.Unusable && o.Since.Equal(p.Since)
 }
@@ -151,8 +152,8 @@ const (
 func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[string]Report {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	var mu sync.Mutex
 
+	var mu sync.Mutex
 	var asked sync.WaitGroup
 	reports := map[string]Report{}
 	for node, q := range questions {

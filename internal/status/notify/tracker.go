@@ -20,11 +20,11 @@ type tracker struct {
 	found       map[string]Problem   // by ID, from the last check
 	nextCheck   time.Time
 	lastTook    time.Duration        // of the last check
-	repeated    map[string]time.Time // by recipient
+	repeated    map[string]time.Time // by recipient: when its open notices were last sent again
 	retries     retries
 	busy        map[string]bool // recipients with an attempt whose result is not in the ledger yet
-	results     []result
-	ended       chan result
+	results     []result        // of finished attempts, until they are in the ledger
+	ended       chan result     // receives the result of each attempt
 }
 
 const (
@@ -42,6 +42,7 @@ func (b *tracker) run(ctx context.Context) {
 	b.busy = map[string]bool{}
 	b.ended = make(chan result)
 	b.retries = retries{}
+	// Attempts outlive ctx, so that stop can wait for them.
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
@@ -94,6 +95,7 @@ func (b *tracker) round(ctx context.Context) []attempt {
 	b.record(ctx)
 	s := b.r.host.Standing()
 	d := b.store.duty(s)
+	// This node is not responsible for the ledger, or there is no recipient anywhere.
 	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.store.read().Recipients) == 0 {
 		for _, res := range b.results { // the next leader resends deliveries that could not be recorded
 			delete(b.busy, res.recipient)
@@ -130,7 +132,8 @@ func (b *tracker) change(ctx context.Context, before fsm.Notices, edits func(*le
 	return true
 }
 
-// record stores the results of attempts, even after the node has lost leadership. Until then their recipients get nothing.
+// record stores the results of attempts, even after the node has lost leadership. A recipient gets no further messages until its result
+// is stored.
 func (b *tracker) record(ctx context.Context) {
 	if len(b.results) == 0 || !b.change(ctx, b.store.read(), func(l *ledger) {
 		for _, res := range b.results {
@@ -150,6 +153,7 @@ func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
 	before := b.store.read()
 	elsewhere := b.store.elsewhere()
 	o := b.observe(ctx, s, d, newLedger(before).open())
+	// A problem is left to the other ledger if that has already told a recipient of it. Otherwise the node's duty decides.
 	o.admits = func(f Problem) bool {
 		own := f.Node == b.r.node || f.Witness == b.r.node
 		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || (d == reportOwn && own))
@@ -182,7 +186,7 @@ func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
 	})
 }
 
-// setAbsent also lets pages know which problems are absent.
+// setAbsent keeps the times since which problems are absent for the next check, and gives their keys to the Reporter for pages.
 func (b *tracker) setAbsent(quiet map[string]time.Time) {
 	b.r.mu.Lock()
 	defer b.r.mu.Unlock()
@@ -203,6 +207,7 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 
 	questions := map[string]Query{}
 	for _, node := range s.Answering {
+		// A node is asked for its problems if all are reported or it is a witness, and otherwise only if it has or had recipients.
 		if look := d == reportAll || len(witnessed[node]) > 0; look || slices.Contains(s.Notifying, node) || b.hasRecipientOn(node) {
 			questions[node] = Query{Look: look, Open: witnessed[node]}
 		}

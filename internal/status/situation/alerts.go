@@ -86,8 +86,9 @@ func (v *Situation) Alerts() []Alert { return v.group(v.withPeers(v.Problems()))
 
 // group puts each problem into exactly one alert.
 func (v *Situation) group(problems []Problem) (list []Alert) {
+	// Problems whose root causes have the same heading form one alert.
 	type heading struct {
-		kind string // or the work that resolves it
+		kind string // of the root cause or, if running work will resolve that, the name of the work
 		note bool
 	}
 
@@ -139,8 +140,8 @@ type causeIndex struct {
 
 func newCauseIndex(v *Situation, problems []Problem) causeIndex {
 	c := causeIndex{v, problems, map[problemKey]int{}}
-	for i, whole := range slices.Backward(problems) { // so that the worst stays
-		if whole.note() { // it would hide its effects
+	for i, whole := range slices.Backward(problems) { // the list has the worst first, and those must win in the index
+		if whole.note() { // a note is never a cause, because its alert is not counted and would hide the effects
 			continue
 		}
 		for _, p := range Separate(problems[i : i+1]) {
@@ -175,7 +176,8 @@ func (c causeIndex) has(key problemKey) bool {
 	return ok
 }
 
-// forAll returns the first list if each list selects an existing problem, and otherwise nil.
+// forAll explains a problem that needs several causes at once, with one list of candidates for each. It returns the first list if each
+// list selects an existing problem, and otherwise nil.
 func (c causeIndex) forAll(lists [][]problemKey) []problemKey {
 	if len(lists) == 0 || slices.ContainsFunc(lists, func(l []problemKey) bool { return !slices.ContainsFunc(l, c.has) }) {
 		return nil

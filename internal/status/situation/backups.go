@@ -46,7 +46,7 @@ func NewBackups(v *Situation) Backups {
 	return b
 }
 
-// situation returns the argument of NewBackups, or else a situation in which no backup follows.
+// situation returns the argument of NewBackups. For a Backups that was built otherwise, it returns an empty situation.
 func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &fsm.State{}}) }
 
 // Stores reports whether this node has a destination for backups.
@@ -102,7 +102,7 @@ func (b Backups) LastDrill() *fsm.Drill {
 	return last
 }
 
-// DrillVerdict sums up those drills.
+// DrillVerdict sums up the drills with the current recovery code and cards.
 func (b Backups) DrillVerdict() words.Mark {
 	m, _ := words.DrillVerdict(b.View)
 	return m

@@ -37,9 +37,11 @@ type certifiedKey struct {
 	fingerprint, label string
 	copies             []fsm.Held // one for each set of certificates; only until finish
 	reported           KeyCertificates
-	unreported         []string // digests
+	unreported         []string // digests of the certificates that no report describes
 }
 
+// add takes one node's record of the key. Of records with the same certificates, it keeps the one that was changed last, with the
+// summaries of either.
 func (k *certifiedKey) add(_ string, h fsm.Held) {
 	k.fingerprint = h.Fingerprint
 	if h.Certs == "" {

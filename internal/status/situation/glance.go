@@ -9,13 +9,15 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// Comparing the keys of a large cluster can take many seconds. Pages therefore use Glance, which leaves that to a goroutine. All
-// that decides, acts or is read by programs uses Look, which waits.
+// Comparing the keys of all nodes can take many seconds in a large cluster. There are therefore two ways to get a Situation. Look waits
+// for the comparison, and is for everything that decides, acts or is read by programs. Glance is for pages: it leaves the comparison to
+// a goroutine, and uses the previous result if the new one takes too long.
 
 const (
 	// largeCluster is the number of copies of keys from which a comparison can take longer than a page should.
 	largeCluster = 200_000
 
+	// pagePatience is how long Glance waits for a comparison.
 	pagePatience = 300 * time.Millisecond
 )
 
@@ -55,7 +57,7 @@ func isLarge(state *fsm.State) bool {
 	return copies >= largeCluster
 }
 
-// GlanceAt is to Glance what Complete is to Look.
+// GlanceAt is like Glance for a large cluster, and takes the situation from look, as Complete does.
 func (s *Source) GlanceAt(look func() *Situation) *Situation {
 	r := s.askForRound(look)
 	select {

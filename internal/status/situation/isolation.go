@@ -9,10 +9,13 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// An isolated slot is hidden from some people. They get a view: a copy of the replicated state without the slots that they may not see.
+
 // maxViews bounds the caches for people from whom slots are hidden. It allows one for each slot at the size that Keyferry is designed for.
 const maxViews = 32
 
-// of returns the Source whose caches are for a state. Each view has its own, since the caches compare a state with the one before.
+// of returns the Source to use for a state or a view of it. Each view has a Source of its own, because the caches of a Source compare a
+// state with the one before.
 func (s *Source) of(state *fsm.State) *Source {
 	key := state.Hidden().Key()
 	if key == "" || s.isView {
@@ -29,7 +32,8 @@ func (s *Source) of(state *fsm.State) *Source {
 	return s.views[key]
 }
 
-// conceal removes what the situation's State hides from the data that is not from that State.
+// conceal removes the hidden slots from the fields that do not come from v.State, such as the health of other nodes. v.State is a view,
+// and so lacks them already.
 func (v *Situation) conceal() {
 	h := v.State.Hidden()
 	if !h.Any() {

@@ -262,6 +262,7 @@ func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 		return f.Node == "" || slices.Contains(k.Holders, f.Node)
 	case ShowGaps:
 		p := k.Nodes[f.Node]
+		// An acceptance excuses missing copies, but not incomplete ones.
 		return (k.Accepted == nil || k.Incomplete()) && ((f.Node == "" && !k.Complete()) || (f.Node != "" && p != coverage.Present && p != coverage.LeftOut))
 	case ShowAlone:
 		return k.Single() && (f.Node == "" || slices.Contains(k.Holders, f.Node))

@@ -10,6 +10,13 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
+// A detector is a method of Situation that returns the problems of one topic. Each problems_*.go file declares some kinds of problem
+// (see Kind), followed by their detectors and by two sorts of function that a kind can name:
+//
+//   - Kind.visible says whether the problem could be detected now. A problem that is no longer listed counts as resolved only then:
+//     a closed slot, for example, also leaves the list when its node goes offline.
+//   - Kind.causes names the problems that would explain this one, so that pages show them together as one Alert.
+
 // A Problem is something that does not work as it should, and what to do about it.
 type Problem struct {
 	Identity

@@ -198,6 +198,8 @@ func (v *Situation) signingProblems() (list []Problem) {
 			list = append(list, credentialDue.problem("", name).addRemedy("%s", advice).withLink(paths.SigningClient(name), "Show client"))
 		}
 
+		// An enrolled client renews its own certificate. Report one that is still allowed to work, but whose certificate ends soon and
+		// before the client itself does.
 		if end := c.Machine.Certificate.Until; c.Enrolled() && !c.Replicas && !c.Suspended && left > 0 && end.Before(c.Until) && end.Sub(v.Now) < renewalWarning {
 			remedy := fmt.Sprintf("It expires %s. Check that keyferry-client runs on %s and reaches a node.", v.relative(end), c.Machine.Name)
 			if !v.Now.Before(end) {
@@ -210,6 +212,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 	return list
 }
 
+// clientNotExpired is false for a client that has expired while in use. Its warning is then no longer listed, but is not resolved.
 func clientNotExpired(v *Situation, id Identity) bool {
 	c, there := v.State.SigningClients[id.Subject]
 	return !there || c.Suspended || c.Until.After(v.Now) || v.Now.Sub(c.Contact().Used) >= clientInUse

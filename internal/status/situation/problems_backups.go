@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// This file reports what the backups would not restore. Coverage.Guards is the backup status of the accounts, policies and settings of
+// slots. A drill is a test that the keys in a backup can be restored.
+
 // backupDelay is the time within which a backup follows a change.
 const backupDelay = 10 * time.Minute
 
@@ -63,6 +66,7 @@ func (v *Situation) backupProblems() (list []Problem) {
 	return slices.Concat(list, b.keyProblems(), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
 }
 
+// backupsKnown reports whether there is a confirmed recovery code, and the nodes report what their backups contain.
 func backupsKnown(v *Situation, _ Identity) bool {
 	b := NewBackups(v)
 	return b.Code != nil && b.Code.Confirmed && b.Coverage.Known
@@ -128,10 +132,12 @@ func keysAre(keys []catalog.Key, what string) string {
 	return fmt.Sprintf("%s %s %s: %s.", words.Plural(len(keys), "key"), words.Are(len(keys)), what, some(names))
 }
 
+// keysBackedUp reports whether each key is known to be in some backup, which may be outdated or on a node.
 func keysBackedUp(v *Situation, id Identity) bool {
 	return backupsKnown(v, id) && NewBackups(v).Coverage.Count[catalog.Missing] == 0
 }
 
+// keysBackedUpElsewhere is like keysBackedUp, but is false if a key has only an outdated backup, or only one on a node.
 func keysBackedUpElsewhere(v *Situation, id Identity) bool {
 	c := NewBackups(v).Coverage
 	return keysBackedUp(v, id) && c.Count[catalog.Outdated]+c.Count[catalog.Local] == 0
@@ -231,8 +237,11 @@ func (b Backups) stateProblems() (list []Problem) {
 	return list
 }
 
+// failedBackups is a Kind.causes that selects a failing destination of any node.
 func failedBackups(causeIndex, Problem) []problemKey { return []problemKey{{kind: backupFails}} }
 
+// codeBackupCauses explains codesNotBackedUp only if each affected node is offline, has a code that its token rejects, or fails to store
+// backups.
 func codeBackupCauses(c causeIndex, _ Problem) []problemKey {
 	var lists [][]problemKey
 	for _, node := range c.v.BackedUp().Codes {
@@ -314,7 +323,7 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 	return list
 }
 
-// untestedProblems reports the keys that drills have not verified. A drill of other keys does not end them.
+// untestedProblems reports the keys that drills have not verified. A drill of other keys does not resolve these problems.
 func untestedProblems(d catalog.Drilled) (list []Problem) {
 	const next = `Run a drill with the backup that "keyferry backup coverage" or the page of the key names. For a key in no backup, they give the remedy.`
 	p := drillFailed.problem("", "").withLink(paths.Drills, "Run a drill")
@@ -331,6 +340,7 @@ func untestedProblems(d catalog.Drilled) (list []Problem) {
 	return list
 }
 
+// drillPassed reports whether drills have verified some key or, if that is not known for single keys, whether a recent drill has passed.
 func drillPassed(v *Situation, _ Identity) bool {
 	b := NewBackups(v)
 	if keys := b.Coverage.Drilled; keys.Known {
@@ -417,6 +427,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 		switch state := s.EscrowVerdict(e); {
 		case state == fsm.EscrowFailed:
 			failed = append(failed, fp)
+		// The copy is good, the cluster is too old to verify copies, or the copy is too new to be reported.
 		case state.Good(), s.Protocol() < fsm.ProtocolVerified, v.Now.Sub(e.Time) < verifyTimeout:
 		case len(escrow.Holders(s, s.Escrow.Masters[e.Master].Slot, e.Master)) > 0: // otherwise masterLost covers it
 			waiting[coverage.EscrowCopyOf(s, fp).Needs]++

@@ -25,7 +25,8 @@ func (v *Situation) conflictProblems() (list []Problem) {
 		}
 	}
 
-	stays := func(slot, fp string) bool { // otherwise the other key replaces it, as intended
+	// A key that is being deleted or destroyed is in no conflict: the other key replaces it, as intended.
+	stays := func(slot, fp string) bool {
 		_, ordered := v.State.Destruction(slot, fp)
 		return !ordered && !leaving[slotKey{slot, fp}]
 	}

@@ -54,7 +54,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 			continue
 		}
 
-		var toSign []Problem
+		var toSign []Problem // the problems that signing a new CRL resolves
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
 			p := about(crlIncomplete).withText("The revocation list (CRL) of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
 			if slices.ContainsFunc(unlisted, func(r fsm.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
@@ -64,7 +64,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 		}
 
 		switch c := l.Current; {
-		case len(c.DER) == 0 && len(toSign) > 0:
+		case len(c.DER) == 0 && len(toSign) > 0: // the problem above already asks for the first CRL
 		case len(c.DER) == 0:
 			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a CRL yet.", key))
 		case v.State.Renamed(l):
@@ -185,7 +185,8 @@ var revocationWaits = define(Kind{Code: "revocation_not_repeated", severity: War
 	Says:   "A revocation in slot {subject} was approved, but nothing is revoked yet.",
 	remedy: "Programs still accept the certificate. Its requester has to repeat the command, or run it from the page of the request, before that expires."})
 
-// approvedRevocationProblems reports the approved requests to revoke and sign. Unlike a plain revocation, the last approval does not run them.
+// approvedRevocationProblems reports the approved requests to revoke a certificate and sign a CRL. The last approval carries out a plain
+// revocation, but not such a request: its requester has to repeat it.
 func (v *Situation) approvedRevocationProblems() (list []Problem) {
 	for _, id := range slices.Sorted(maps.Keys(v.State.Approvals)) {
 		a := v.State.Approvals[id]

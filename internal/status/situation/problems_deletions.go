@@ -50,7 +50,7 @@ func (v *Situation) WaitingProblems() (list []Problem) {
 
 // deletionProblems reports the keys that programs have deleted on one node.
 func (v *Situation) deletionProblems() (list []Problem) {
-	var due, lost keyTally
+	var due, lost keyTally // deletions that other nodes will follow, and keys of tokens that have lost most of theirs at once
 	var next time.Time
 	certs := ""
 	for _, w := range v.Waiting {
@@ -195,6 +195,7 @@ func (v *Situation) destructionProblems() []Problem {
 		withText("%s ordered to be destroyed %s still on %s.", words.Plural(open, "key"), words.Are(open), words.And(slices.Sorted(maps.Keys(on))))}
 }
 
+// destructionCauses explains destructionOpen only if each node that still has such a key is offline, or cannot use the slot.
 func destructionCauses(c causeIndex, _ Problem) []problemKey {
 	var lists [][]problemKey
 	for _, d := range coverage.Destructions(c.v.State) {

@@ -53,7 +53,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 		}
 	}
 
-	switch allModulesUp := len(list) == 0; {
+	switch allModulesUp := len(list) == 0; { // so far, list has only the modules that are down
 	case v.AdminRefused != nil:
 		list = append(list, adminClosed.problem(v.Node, "").
 			withText("The admin token of %s rejects the authentication code that the node has stored, so the node cannot sign.", v.Node).

@@ -13,6 +13,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// This file reports keys that are not on all the nodes that should have them. A gap is a node that is known to lack a key. A key stays
+// (KeyCoverage.Stays) if it can never be copied, and a user can accept that, which ends the problem.
+
 // KeyName returns the name under which a key is shown.
 func KeyName(k coverage.KeyName) string {
 	switch {
@@ -40,10 +43,10 @@ func (v *Situation) missingKeyProblems() []Problem {
 
 	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
 	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
-	unable := map[string]bool{}
 
-	closable := false
-	var doubt string // of the first key that is no longer sent
+	unable := map[string]bool{} // nodes whose HSM cannot import a key that they lack
+	closable := false           // some node could import a key that it lacks
+	var doubt string            // the failed self-test because of which the first such key is no longer sent
 	for _, g := range coverage.Groups(v.Coverage) {
 		if k := *g.KeyCoverage; copyableGap(k) {
 			closable = closable || v.closable(k)
@@ -132,6 +135,7 @@ func (v *Situation) gapRemedy(someUnable bool) string {
 	return "The page of each key shows whether it is copied automatically, after release or by package file."
 }
 
+// missingKeyCauses explains keysMissing only if each missing key has a conflict, waits for a decision, or fails to be imported.
 func missingKeyCauses(c causeIndex, _ Problem) []problemKey {
 	undecided := c.v.undecided()
 	var lists [][]problemKey
@@ -152,7 +156,9 @@ func missingKeyCauses(c causeIndex, _ Problem) []problemKey {
 	return c.forAll(lists)
 }
 
-// hidden reports whether test is true for a key on a node that takes part in the slot, but cannot be queried now.
+// hidden reports whether test is true for some key on a node whose copy cannot be checked now, because the node is offline or its slot
+// is closed. It skips accepted keys, and nodes that are not meant to get the key: those without the slot, those that wait for admission,
+// and those that the slot's policy leaves out. This has nothing to do with the hiding of isolated slots.
 func (v *Situation) hidden(test func(k coverage.KeyCoverage, node string) bool) bool {
 	for _, k := range v.Coverage {
 		if !k.Has(coverage.Unknown, coverage.SlotDown) {
@@ -251,6 +257,7 @@ func (v *Situation) importProblems() (list []Problem) {
 	return list
 }
 
+// nodeLacksNothing reports whether the node is online, and all the keys that it should have can be checked now.
 func nodeLacksNothing(v *Situation, id Identity) bool {
 	return nodeOnline(v, id) && !v.hidden(func(_ coverage.KeyCoverage, node string) bool { return node == id.Node })
 }
@@ -295,6 +302,7 @@ func copyableLast(k coverage.KeyCoverage) bool {
 	return !k.Stays && k.Accepted == nil && !k.Leaves() && len(k.LastCopies()) > 0
 }
 
+// aloneCauses explains keysAlone by keysMissing, if each key with one copy is also missing on some node.
 func aloneCauses(c causeIndex, _ Problem) []problemKey {
 	for _, k := range c.v.Coverage {
 		if copyableLast(k) && !k.Lacks() {
@@ -360,9 +368,10 @@ func (a AloneOnNode) Named() string {
 
 // alone lists the keys that are on a single token, by the nodes that see it.
 func (v *Situation) alone() (list []AloneOnNode) {
-	places := map[slotKey][]int{} // in list
+	places := map[slotKey][]int{} // by key: the indexes of its entries in list
 	for _, k := range v.Coverage {
-		if k.Stays || k.Accepted != nil || k.Leaves() { // see StuckProblems
+		// StuckProblems reports a key that cannot be copied. An accepted key, or one that is being deleted, needs no second copy.
+		if k.Stays || k.Accepted != nil || k.Leaves() {
 			continue
 		}
 
@@ -475,7 +484,7 @@ var changeFails = define(Kind{Code: "client_change_fails", severity: Warn, Local
 	remedy: "Until it succeeds, a certificate or CKA_MODIFIABLE differs from the other nodes. The node keeps trying, and the audit log names the objects. " +
 		"If its HSM cannot change a key, remove that key from this token, and copy it there again."})
 
-// orderProblems reports the orders of clients that this node keeps failing to carry out.
+// orderProblems reports the changes by PKCS#11 clients that this node keeps failing to make on its own token.
 func (v *Situation) orderProblems() (list []Problem) {
 	for _, slot := range v.Slots {
 		if why := v.FailingOrders[slot.Label]; why != "" {

@@ -156,7 +156,8 @@ func nodeOnline(v *Situation, id Identity) bool {
 	return !member || v.Seen[id.Node].Answers
 }
 
-// clockComparable compares this node's clock with those of all others, because it cannot be compared with itself.
+// clockComparable reports whether a difference of a node's clock would be noticed. This node cannot compare its clock with itself, so a
+// problem with its own clock is resolved only once all nodes answer and agree with it.
 func clockComparable(v *Situation, id Identity) bool {
 	if id.Node != v.Node {
 		return nodeOnline(v, id)
@@ -184,8 +185,8 @@ var (
 		remedy: "Before a restart, run keyferry serve --check to test them, and keyferry forecast to see what it would close."})
 )
 
-// reloadProblems reports differences between the configuration file and the running daemon. After a signal, nothing else does.
-// The text omits the error, which can quote the file: only root and the daemon may read that.
+// reloadProblems reports differences between the configuration file and the running daemon. After a reload by SIGHUP, no command has
+// shown them. The text omits the error, because that can quote the file, which only root and the daemon may read.
 func (v *Situation) reloadProblems() (list []Problem) {
 	r := v.Reloaded
 	if r.Error != "" {
@@ -262,7 +263,8 @@ func (v *Situation) listingProblems() (list []Problem) {
 	return list
 }
 
-// uncountedProblems reports the closed slots of a node whose list of keys is full. After a restart, it cannot count those beyond it.
+// uncountedProblems reports the closed slots of a node whose replicated list of keys is full. After a restart, the node cannot count the
+// keys that do not fit into the list until the slot is activated.
 func (v *Situation) uncountedProblems(name string) (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Keys)) {
 		inv := v.State.Keys[label][name]

@@ -8,7 +8,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// These problems keep running nodes apart. Each has a remedy that needs no majority, so none is a reason to force a node.
+// An obstacle is a problem that keeps running nodes from working together. Each has a remedy that needs no majority, so none is a reason
+// to force a node to continue without the others.
 var (
 	dataDiffers = define(Kind{Code: "data_differs", severity: Bad, Plain: true, link: link{"/cluster/compare", "Show differences"}, visible: nodeConnected,
 		Says:   "The data of {node} differs from that of other nodes.",
@@ -78,6 +79,7 @@ func (v *Situation) divergenceProblems() (list []Problem) {
 	return list
 }
 
+// validityProblems reports the nodes that cannot connect because of a wrong clock or an invalid certificate.
 func (v *Situation) validityProblems() (list []Problem) {
 	const correct = "Correct the clock that is wrong, and use the same time source on all nodes. They connect again within a minute."
 	differing := v.obstructed(acts.WrongClock)
@@ -114,6 +116,7 @@ func (v *Situation) validityProblems() (list []Problem) {
 
 const minutes = "2006-01-02 15:04 UTC"
 
+// directionProblems reports the nodes between which connections work in one direction only.
 func (v *Situation) directionProblems() (list []Problem) {
 	var unable []string // to connect to this node
 	for _, name := range v.obstructed(acts.OneWay) {

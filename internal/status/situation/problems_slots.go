@@ -169,6 +169,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	case first.Mode == fsm.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
+	// The nodes store the codes of all these tokens, and each token is absent.
 	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !v.tokenAbsent(s) }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)

@@ -36,8 +36,8 @@ type Situation struct {
 	Seen    map[string]acts.Seen // by node
 	Needs   []acts.ShareNeed     // of this node
 
-	Unfinished    map[string]string // by slot: see modules.Modules.Unfinished
-	FailingOrders map[string]string // by slot: see node.Member.FailingOrders
+	Unfinished    map[string]string // by slot: why the self-test of its token has not ended
+	FailingOrders map[string]string // by slot: why this node keeps failing to make the changes of PKCS#11 clients
 
 	Audit audit.AuditStatus
 
@@ -45,7 +45,7 @@ type Situation struct {
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
 	Apart           *node.LeftBehind // a node that was forced to continue without this one, which also has a majority
 	CatchingUp      bool             // this node has lost its state, and has not caught up yet
-	WaitsFor        []string         // the other nodes that it knows meanwhile
+	WaitsFor        []string         // the other nodes that it knows while it is CatchingUp
 	AdminOpen       bool
 	AdminTrouble    error         // why it is not open, if that is known
 	AdminRefused    error         // why the admin token rejects the stored code
@@ -55,9 +55,9 @@ type Situation struct {
 	IdentityEnds    map[string]time.Time // by node
 	IdentityBegins  time.Time            // of this node
 	NewAddress      string               // of this node, while the cluster has recorded another
-	Unnamed         map[string]string    // by node: see node.Unnamed
+	Unnamed         map[string]string    // by node: the host of its console, if its identity certificate is not valid for that
 	Reloaded        node.Reloaded
-	Swappable       string         // see node.Config
+	Swappable       string         // why codes in memory may be written to swap; empty if they cannot
 	Console         webcert.Status // of this node
 
 	AppWaits map[string]string    // application -> what it waits for on this node
@@ -72,7 +72,7 @@ type Situation struct {
 	Turn     uint64            // changes whenever Coverage does
 
 	Comparing bool      // the keys, certificates and backups are from an earlier comparison, or missing; see Glance
-	Compared  time.Time // when that one began; zero if there is none
+	Compared  time.Time // when that earlier comparison began; zero if there is none
 
 	Tasks         []issuing.Task  // certificates that expire in any slot, and those that are missing on this node
 	CAs           []issuing.CA    // keys with a valid CA certificate

@@ -115,6 +115,7 @@ func (c *backupsCache) of(s *fsm.State) func() backedUp {
 			before := c.verdict.Coverage
 			c.verdict.Coverage = c.keys.Of(s)
 			c.state = s
+			// Restart the clock of unsavedSince if what the backups lack has changed, or if no usable backup could be created until now.
 			if now := c.verdict; now.State.ID != before.State.ID || now.Guards != before.Guards || !slices.Equal(now.Codes, before.Codes) || !possible {
 				c.verdict.noticed = time.Now()
 			}
@@ -165,7 +166,8 @@ func (c *identitiesCache) of(nodes map[string]fsm.Node) (ends map[string]time.Ti
 	return c.ends, c.unnamed
 }
 
-// Problems of Local kinds reach the other nodes in the answers to their health checks, so no page waits for another node.
+// A node's findings are its problems of Local kinds, which only that node can detect. It sends them in its answers to the health checks
+// of the other nodes, so no page waits for another node.
 
 const (
 	findingsRefresh = 3 * time.Second // after which the findings are refreshed
@@ -260,9 +262,10 @@ func (v *Situation) withPeers(list []Problem) []Problem {
 // moreProblems is not a Kind, because only pages show it.
 const moreProblems = "more_problems"
 
+// problemsOf returns the problems that another node has reported in its last health check.
 func (v *Situation) problemsOf(name string) (list []Problem) {
 	h := v.Seen[name].Health
-	if h.Findings == nil { // every version reports these
+	if h.Findings == nil { // without findings, use the two facts that every version reports
 		add := func(p Problem) {
 			list = append(list, p.addRemedy("WebConf on that node has the details.").withLink(paths.Node(name), "Show node"))
 		}

@@ -10,9 +10,10 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Other nodes and backups follow a change within moments. Until then it is neither green nor a warning, unless it fails or lasts.
+// After a change, nodes copy the key and create a backup automatically, usually within moments. This file recognizes that such work is
+// under way. The gap is then shown neither as good nor as a warning, unless the work fails or takes too long.
 
-// The times within which they usually follow.
+// The times within which the other nodes, and a backup, usually follow a change.
 const (
 	usualUpdate = time.Minute
 	UsualBackup = 2 * time.Minute
@@ -29,7 +30,7 @@ const (
 // Passing reports whether nodes are about to resolve the problem automatically. It is then a note, and is sent to no recipient.
 func (p Problem) Passing() bool { return p.awaits != "" }
 
-// until makes the problem Passing if the work that resolves it follows.
+// until makes the problem Passing if follows is true, that is, if the work w is about to resolve it.
 func (p Problem) until(w work, follows bool) Problem {
 	if follows {
 		p.Severity = Info
@@ -102,8 +103,9 @@ func (v *Situation) storesBackups() bool {
 	return false
 }
 
-// backsUp reports whether a node is about to improve on a status that began at a time: it is online, not late, and has a destination
-// that has not failed.
+// backsUp reports whether a node is about to store the backup for something that has had the given status since the given time. The node
+// must be online, not be late, and have a destination that has not failed, or not have tried any yet. If the status is Local, only a
+// destination on another machine helps.
 func (v *Situation) backsUp(node string, status catalog.Status, since time.Time) bool {
 	runs := v.State.Backup.Runs[node]
 	remote := status == catalog.Local
@@ -124,8 +126,8 @@ func (v *Situation) keysFollow(keys []catalog.Key) bool {
 	})
 }
 
-// unsavedSince estimates since when the backups have lacked accounts, policies, slots or codes. The state has no such time, but it is
-// no later than the last audit entry, or than this node has first noticed it.
+// unsavedSince estimates since when the backups have lacked accounts, policies, slots or codes. The state does not record that time, so
+// it takes the earlier of the last audit entry and the moment when this node first noticed the lack.
 func (v *Situation) unsavedSince() (since time.Time) {
 	if log := v.State.Whole().Audit; len(log) > 0 {
 		since = log[len(log)-1].Time

@@ -11,8 +11,11 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
-// The members of a cluster of Alertmanagers recognize each other's notifications by all labels of an alert. If "recipient" differs,
-// each takes the other's alert for a new one, and they notify without end. So the sections for one cluster must share that label.
+// Each member of a cluster of Alertmanagers has its own section, that is, its own [[notify]] table in the configuration file. The label
+// "recipient" of an alert is normally the name of that section.
+//
+// The members recognize each other's notifications by all labels of an alert. If "recipient" differs, each takes the other's alert for a
+// new one, and they notify without end. So this file finds the sections for one cluster, and gives them the same label.
 
 // lookupTimeout limits a question to an Alertmanager. Alerts are sent without the answer, too.
 const lookupTimeout = 5 * time.Second
@@ -50,8 +53,8 @@ type peer struct {
 func memberships(ctx context.Context, sections []Target) map[string]membership {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	var mu sync.Mutex
 
+	var mu sync.Mutex
 	var asked sync.WaitGroup
 	bySection := map[string]membership{}
 	for _, t := range sections {

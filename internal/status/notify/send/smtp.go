@@ -173,8 +173,8 @@ func (s *session) logIn() error {
 	_, list := s.client.Extension("AUTH")
 	offered := strings.Fields(strings.ToUpper(list))
 	var auth smtp.Auth
-	unencrypted := s.TLS == noTLS
-	switch { // newMailer allows that on this machine only
+	unencrypted := s.TLS == noTLS // newMailer allows a login without TLS only to a server on this machine
+	switch {
 	case slices.Contains(offered, "PLAIN"):
 		auth = smtp.PlainAuth("", s.User, s.password, s.host, unencrypted)
 	case slices.Contains(offered, "LOGIN"):

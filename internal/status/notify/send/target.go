@@ -129,7 +129,7 @@ func Loopback(host string) bool {
 // secrets are read for each delivery, so that their files can be replaced at any time.
 type secrets struct{ url, password, token, signing string }
 
-// A file is a setting that names one.
+// A file is a setting whose value is a path.
 type file struct{ setting, path string }
 
 func (t Target) secretFiles() []file {

@@ -252,9 +252,8 @@ func jsonBody(recipient string, messages []notify.Message, now time.Time) ([]byt
 	for _, m := range messages {
 		state := "open"
 		if !m.Ended.IsZero() {
-			// for programs that only pass on the text
 			state = "ended"
-			m.Text = headline(m)
+			m.Text = headline(m) // begins with "Ended", for programs that only pass on the text
 			m.Remedy = ""
 		}
 		call.Messages = append(call.Messages, jsonMessage{ID: m.ID, State: state, Kind: m.Kind, Severity: m.Severity, Cluster: m.Cluster, Node: m.Node,

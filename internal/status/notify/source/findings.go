@@ -40,7 +40,9 @@ func observe(v *situation.Situation, all bool, open []fsm.Notice) (s notify.Obse
 	}
 
 	for _, n := range open {
-		// Without a majority, the replicated state may be out of date. A notice from before an upgrade keeps its witness.
+		// This node can always judge a problem of a local kind. It judges others if it checks all problems, or if the kind was local
+		// before an upgrade, since such a notice keeps its witness. Without a majority the replicated state may be out of date, so it
+		// then judges only those about itself.
 		known := v.IsLocal(n.Kind) || ((all || situation.KindOf(n.Kind).LocalBefore > 0) && (v.Status.Quorum || n.Node == v.Node))
 		if known && !listed[n.ID] && v.Sees(situation.Identity{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject}) {
 			s.Over = append(s.Over, n.ID)

@@ -76,7 +76,8 @@ func (h *host) Standing() notify.NodeState {
 	return s
 }
 
-// role returns the role of a running member. While the leader may be an older node, the first upgraded node that is online replaces it.
+// role returns the role of a running member. During an upgrade, the leader may be too old to send notifications. The upgraded node that
+// is online and first by name then stands in for it.
 func role(state *fsm.State, status cluster.Status, answering []string) notify.Role {
 	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
 	switch {
@@ -101,7 +102,7 @@ func (h *host) Look(all bool, open []fsm.Notice) notify.Observation {
 		return notify.Observation{Found: []notify.Problem{sealed}}
 	case err != nil:
 		return notify.Observation{}
-	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
+	case time.Since(h.since) < h.node.NotifyTiming().Settle: // just after a start, the node may not have found its problems again
 		open = knownRequests(m.State(), open)
 	}
 
