@@ -9,11 +9,11 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// Last returns the newest entries that match. An act is one entry: its end if it has one, with the detail of the entry that
-// has matched.
+// Last returns the newest entries that match. An operation that has an entry for its beginning and one for its end, with the same ActID,
+// is listed once: as its end, with the detail of whichever entry has matched.
 func Last(s *fsm.State, limit int, matches func(fsm.Entry) bool) (list []fsm.Entry) {
 	const listed = -1
-	ends := map[string]int{} // by act: the index of its end, until its beginning is reached
+	ends := map[string]int{} // by ActID, until the beginning is reached: the index of the end, or listed if that is in list already
 	for i := len(s.Audit) - 1; i >= 0 && len(list) < limit; i-- {
 		e := &s.Audit[i]
 		shown := i
@@ -42,7 +42,8 @@ func Last(s *fsm.State, limit int, matches func(fsm.Entry) bool) (list []fsm.Ent
 	return list
 }
 
-// Beginning returns the time and detail with which an act began. It is near its end, or was forgotten.
+// Beginning returns the time and detail of the entry with which an operation began. older has the entries before its end, of which only
+// the last ones are searched. The results are zero if the beginning is not among them.
 func Beginning(older []fsm.Entry, id string) (time.Time, string) {
 	const far = 5000
 	for _, e := range slices.Backward(older[max(0, len(older)-far):]) {
@@ -72,6 +73,7 @@ func (f Filter) In(s *fsm.State) Filter {
 	return f
 }
 
+// names reports whether the text matches the label, ID or fingerprint of one of these keys.
 func (k *keySearch) names(slot, node string, fingerprints []string) bool {
 	const minDigits = 8
 	return slices.ContainsFunc(fingerprints, func(fp string) bool {
@@ -80,6 +82,7 @@ func (k *keySearch) names(slot, node string, fingerprints []string) bool {
 	})
 }
 
+// finds reports whether an entry is about such a key, or about a package that has one. k may be nil.
 func (k *keySearch) finds(e fsm.Entry, extra string) bool {
 	if k == nil {
 		return false

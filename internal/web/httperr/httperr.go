@@ -173,7 +173,7 @@ func classifySentinel(err error) Response {
 	case errors.Is(err, syscall.EIO):
 		return Response{http.StatusInternalServerError, api.DiskError,
 			"the disk of this node failed to write: check whether the action was completed, and have the disk checked" + fileStep(err), 0}
-	case errors.Is(err, hsm.Internal):
+	case errors.Is(err, hsm.Internal): // stays an internal error, unlike other errors of an HSM
 	case fromHSM, errors.Is(err, context.DeadlineExceeded) && namesOutage(err):
 		return Response{http.StatusServiceUnavailable, api.Unavailable, text, 0}
 	case errors.Is(err, context.DeadlineExceeded):
@@ -189,7 +189,8 @@ func namesOutage(err error) bool {
 	return unreachable || errors.Is(err, errs.ErrUnavailable) || errors.Is(err, errs.ErrNoAnswer)
 }
 
-// classifyOutage covers the expected failures that Expose shows with their whole text.
+// classifyOutage covers the expected failures that classify leaves as internal errors. They are separate so that Expose, which calls
+// only classify, shows their whole text.
 func classifyOutage(err error) Response {
 	r := Response{Status: http.StatusServiceUnavailable, Code: api.Uncertain, Message: err.Error()}
 	switch {

@@ -13,9 +13,10 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// Authorize is fsm.Authorize with a refusal that names the missing role. The binding check follows when a command is applied.
+// Authorize is fsm.Authorize with a refusal that names the missing role. It only gives an early answer: the check that counts is made
+// when a command is applied.
 func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) error {
-	s := m.Cluster.State() // not a view
+	s := m.Cluster.State() // the whole state, including the slots that are hidden from the actor
 	err := fsm.Authorize(s, actor, m.Name(), p, slot)
 	if err == nil || !lacksRole(err, s, actor, slot) {
 		return err
@@ -43,9 +44,11 @@ func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) e
 // lacksRole reports whether a missing role is the reason for a refusal of a logged-in user.
 func lacksRole(refusal error, s *fsm.State, actor fsm.Actor, slot string) bool {
 	account, known := s.Accounts[actor.Name]
+	// A role is not named to an API token or any other actor that is not a plain login, or to an account that cannot act at all.
 	if actor != (fsm.Actor{Kind: fsm.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false
 	}
+	// A role would not help either if the refusal is that the slot is reserved for other accounts.
 	reserved, forOthers := errors.AsType[*fsm.Error](s.Slots[slot].Refuses(actor))
 	e, coded := errors.AsType[*fsm.Error](refusal)
 	return !forOthers || !coded || e.Reason != reserved.Reason

@@ -12,8 +12,9 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// Isolated slots are hidden in three steps, which pages and API share. View gives the handler a State without them. CheckVisible
-// refuses a request that names them. Filter removes them from the answer, in case the handler has asked a part of the node.
+// An isolated slot is hidden from people who have no role for it. Pages and the API do that in three steps. View gives the handler a
+// State without the hidden slots. CheckVisible refuses a request that names one. Filter removes them from the answer, in case the
+// handler has taken data from the node instead of that State.
 
 const viewKey = "keyferry view"
 
@@ -44,8 +45,8 @@ var (
 // Filter returns an answer without what is hidden from the actor of a request, or an error if all of it is.
 func Filter[T any](c echo.Context, answer T) (T, error) { return filter(Hidden(c), answer) }
 
-// FilterSince is Filter for a request that began with before hidden. Its answer can be about a slot that the request itself has
-// hidden from its actor, by removing the slot with the roles for it.
+// FilterSince is like Filter, for a request that may itself change what is hidden. before is what was hidden when the request began. A
+// request that removes a slot also removes the actor's roles for it, and its answer must still be shown.
 func FilterSince[T any](c echo.Context, before access.Hidden, answer T) (T, error) {
 	if now := Hidden(c); now.Key() == before.Key() {
 		return filter(now, answer)
