@@ -54,6 +54,7 @@ func follow(link string, owner uint32) (string, error) {
 	}
 
 	to = filepath.Join(dir, name)
+	// A link of root or of this user is trusted. Any other must lead into a directory that belongs to the link's owner.
 	if info, err := os.Stat(dir); owner != 0 && int(owner) != os.Geteuid() && (err != nil || stat(info).Uid != owner) {
 		return "", fmt.Errorf("%s is another user's symbolic link to %s: name that file, if you mean it", link, to)
 	}

@@ -21,7 +21,7 @@ type Rule struct {
 	Wait     func(count int) time.Duration
 }
 
-// rested returns the latest Until of a record that has its whole burst.
+// rested returns the latest Until with which a record still allows a whole burst of guesses at the time now.
 func (r Rule) rested(now time.Time) time.Time { return now.Add(-time.Duration(r.Burst-1) * r.Interval) }
 
 // Next returns a record with one more guess.
@@ -44,7 +44,7 @@ type Limit[K comparable] struct {
 	records map[K]*Record
 	shared  Record // of the keys that the table has no room for
 	swept   time.Time
-	turns   map[K]chan struct{}
+	turns   map[K]chan struct{} // of the keys whose Turn is taken; closed when its holder leaves
 }
 
 // New returns a Limit. If strangers choose the keys, size bounds their number: a full table forgets the keys that have waited

@@ -37,6 +37,7 @@ func (w *Work) Pending() (names []string) {
 	tasks := slices.Clone(w.tasks)
 	w.mu.Unlock()
 	for _, t := range tasks {
+		// The second load catches a task that has resumed while due was running.
 		if due := t.due.Load(); due == nil || (*due)() || t.due.Load() != due {
 			names = append(names, t.name)
 		}

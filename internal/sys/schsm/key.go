@@ -32,7 +32,8 @@ func (c *Card) Free() (Place, error) {
 			continue
 		}
 		var left []byte
-		if left, err = p.Certificate(); err == nil && (len(left) == 0 || left[0] == tagRequest) { // OpenSC leaves that of a deleted key
+		// OpenSC leaves the certificate request of a deleted key behind, so a place with only a request is free.
+		if left, err = p.Certificate(); err == nil && (len(left) == 0 || left[0] == tagRequest) {
 			return p, c.delete(p.certificate())
 		}
 	}
@@ -79,7 +80,8 @@ func IsWhole(content []byte) bool {
 	return len(value) > 0
 }
 
-// Unfinished reports whether nobody has named the key, and it is missing, is a test key or is recognized by ours.
+// Unfinished reports whether the place holds no more than the remains of an interrupted operation. That is so if nobody has given the
+// key a label or ID, and the key is missing, is a test key, or is one for which the callback ours returns true.
 func (p Place) Unfinished(ours func() (bool, error)) (bool, error) {
 	files, err1 := p.Card.Files()
 	description, err2 := p.Card.Read(p.description())
@@ -95,7 +97,7 @@ func (p Place) Unfinished(ours func() (bool, error)) (bool, error) {
 	return ours()
 }
 
-// Clear deletes the key, in an order that keeps it Unfinished.
+// Clear deletes the key and its files, in an order that leaves the place Unfinished if it is interrupted.
 func (p Place) Clear() error {
 	p.Card.delete(buffer) // not all cards have it
 	return p.Card.delete(p.description(), p.key(), p.certificate())
@@ -107,7 +109,7 @@ const testHolder = "UTTESTKEY00001"
 func (p Place) GenerateTestKey() ([]byte, error) {
 	holder := tlv.Encode(0x5f20, []byte(testHolder))
 	curve := elliptic.P256().Params()
-	if err := p.SetCertificate(tlv.Encode(tagRequest, holder)); err != nil { // for Unfinished
+	if err := p.SetCertificate(tlv.Encode(tagRequest, holder)); err != nil { // lets Unfinished recognize the test key
 		return nil, err
 	}
 	kind := tlv.Encode(0x7f49, tlv.Encode(0x06, []byte{4, 0, 0x7f, 0, 7, 2, 2, 2, 2, 3}), // ECDSA with SHA-256, in BSI TR-03110
