@@ -106,7 +106,7 @@ func (a Actor) InPerson() error {
 	return nil
 }
 
-// authorizeAPIToken applies the limits of an actor's token to a permission that its account has.
+// authorizeAPIToken applies the limits of an actor's token to the permission p, which its account has. g says who has that permission.
 func (s *State) authorizeAPIToken(a Actor, p Permission, g grant, slot string) error {
 	if g.inPerson {
 		return a.InPerson()
@@ -175,11 +175,14 @@ func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 				return err
 			}
 		}
+		// The account must have the role, and for each slot that the token names. A role without slots gets those of the account: see
+		// RolesWith.
 		if !a.Has(r.Role) || (len(r.Slots) > 0 && widens(a, c.Roles, r.Role)) {
 			return refuse("api-token-role", a.Name, clipTo(r.String(), maxLabel*4))
 		}
 	}
 
+	// Count the tokens that have not expired: those of this account, and those of all accounts.
 	own := 0
 	all := 0
 	for _, name := range sorted(s.Accounts) {
@@ -327,8 +330,8 @@ func (s *State) endAPITokens(m Meta, why string, accounts ...string) {
 	s.withdrawRequests(m, why, func(a Approval) bool { return a.Kind == apiTokenCreate && slices.Contains(accounts, a.Asker.Name) })
 }
 
-// ungrantAPITokens is ungrant for API tokens. It revokes a token that would have no role left, because a token without roles has all
-// roles of its account.
+// ungrantAPITokens removes a slot from the roles of all API tokens, as ungrant does for accounts. It revokes a token that would have no
+// role left, because a token without roles has all roles of its account.
 func (s *State) ungrantAPITokens(label string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		s.revokeAPITokens(name, m, "its only slot "+label+" was removed", func(t APIToken) bool {

@@ -15,6 +15,7 @@ type Given struct {
 	Replaced time.Time `json:"replaced,omitzero"` // when a user who logged in with it chose another; zero: not yet
 }
 
+// inUse reports whether the account still has the password that another person has chosen.
 func (g Given) inUse() bool { return g.By != "" && g.Replaced.IsZero() }
 
 // givenPassword returns the record of a password that the actor sets for another account.

@@ -21,6 +21,7 @@ func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 		return nil
 	}
 
+	// List each holder of access once, even if several changes concern it.
 	type about struct {
 		way                          access.Way
 		name, slot, node, token, key string
@@ -60,8 +61,9 @@ func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 	return changes
 }
 
-// gainsDigest identifies who would gain access by a command, and to which keys. It leaves out two things that other work can change, and
-// that give nobody new access: the slots in which a grant holds, and the routes for copying between admitted tokens.
+// gainsDigest identifies who would gain access by a command, and to which keys. requested is the time of the request. The digest leaves out
+// two things that other work can change, and that give nobody new access: the slots in which a grant applies, and the routes for copying
+// between admitted tokens.
 func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
 	if s.Protocol() < protocolAccess {
 		return ""
@@ -87,11 +89,13 @@ func (s *State) Outdated(a Approval) bool {
 	return a.State == ApprovalWaiting && cmd != nil && s.outdated(a, cmd, s.asking(a))
 }
 
+// outdated reports whether cmd would now give other access than the request a has recorded. A request without a digest is never outdated.
 func (s *State) outdated(a Approval, cmd Command, m Meta) bool {
 	return a.Gains != "" && a.Gains != s.gainsDigest(cmd, m, a.Created)
 }
 
-// ReplacedRequest returns the outdated request that another one has replaced.
+// ReplacedRequest returns the ID of the outdated request that the request id has replaced. That is the request for the same command which
+// was withdrawn at the moment when this one was created.
 func ReplacedRequest(s *State, id string) (earlier string, found bool) {
 	a := s.Approvals[id]
 	for _, other := range s.Approvals {

@@ -102,6 +102,7 @@ func publicKey(cose []byte) crypto.PublicKey {
 	if k, ok := bytes.CutPrefix(cose, coseEd); ok && len(k) == ed25519.PublicKeySize {
 		return ed25519.PublicKey(k)
 	}
+	// The modulus must have a full 2048 bits, so its first bit is set. The exponent must be 65537.
 	if k, ok := bytes.CutPrefix(cose, coseRSA); ok && len(k) == 256+len(coseF4) && bytes.HasSuffix(k, coseF4) && k[0]&0x80 != 0 {
 		return &rsa.PublicKey{N: new(big.Int).SetBytes(k[:256]), E: 65537}
 	}

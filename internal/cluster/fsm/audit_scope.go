@@ -31,6 +31,7 @@ const (
 // NewScope returns a Scope without empty and repeated names.
 func NewScope(slots []string, keys ...string) Scope { return Scope{}.with(slots, keys...) }
 
+// with returns the Scope with further slots and keys, as far as its limits allow.
 func (sc Scope) with(slots []string, keys ...string) Scope {
 	sc.Slots, sc.Keys = extended(sc.Slots, slots, maxSlots+maxRemoved), extended(sc.Keys, keys, maxEntryKeys)
 	return sc

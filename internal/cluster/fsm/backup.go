@@ -9,6 +9,9 @@ import (
 
 // This file has the part of the State that is about backups: the public values of the recovery code, the schedule, and the result of each
 // node's last backup.
+//
+// The keys in backups are wrapped for the backup key. A "lock" is an encoded hsm.Lock: the public half of that key, and its private half in
+// an encrypted form that only the recovery code or smart cards open.
 
 // Backup holds the replicated state of backups. Each node creates its own backups, which needs no secret: the recovery code
 // is on paper, and the State has only the public values that seal a backup.
@@ -151,7 +154,7 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 	switch {
 	case c.Owner != CertificateHash(s.Cluster.Owner):
 		return refuse("recovery-owner-changed")
-	case old.Digest() == next.Digest():
+	case old.Digest() == next.Digest(): // the code stays, and confirms the current owner
 		next.Set = old.Set
 		next.By = old.By
 		if len(next.Lock) == 0 {
@@ -166,7 +169,7 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 	}
 
 	if s.Backup.Cards.Need > 0 {
-		next.Lock = nil // cards open the keys
+		next.Lock = nil // only the cards open the backup key: see BackupCards.Lock
 	}
 
 	s.Backup.Code = next

@@ -46,6 +46,7 @@ func CardCheck(point []byte) string {
 	return CheckValue(hex.EncodeToString(sum[:]))
 }
 
+// find returns the index in c.Known of the card with this public key, or -1.
 func (c BackupCards) find(point []byte) int {
 	return slices.IndexFunc(c.Known, func(k BackupCard) bool { return bytes.Equal(k.Point, point) })
 }
@@ -88,6 +89,7 @@ func checkPoint(p []byte) error {
 func (c *PutBackupCard) apply(s *State, m Meta) error {
 	known := slices.Clone(s.Backup.Cards.Known)
 	if i := s.Backup.Cards.find(c.Point); i >= 0 {
+		// A card with a share must not pass to a person who has another share: fewer people could then open the keys.
 		another := func(k BackupCard) bool { return k.Holder == c.Holder && k.Share > 0 && k.Share != known[i].Share }
 		if s.Protocol() >= protocolHolders && known[i].Share > 0 && slices.ContainsFunc(known, another) {
 			return refuse("card-second-share", c.Holder)

@@ -130,12 +130,13 @@ func (c *ReportTested) validate() error {
 		checkOneOf("result", c.Result, results...))
 }
 
-// apply keeps only the results that are for current keys, and for the same recovery code and backup key. So there are no more results
-// than keys. A failure stays for as long as the key can be restored by its name, because other secrets do not repair an HSM.
+// apply records the result for each key, and drops outdated results, so that there are no more results than keys. A result stays only for a
+// current key, and only if it is for the same recovery code and backup key as this report. A failure is the exception: other secrets do not
+// repair an HSM, so it stays for as long as the key is current or AbsentKey finds it.
 func (c *ReportTested) apply(s *State, m Meta) error {
 	stays := func(slot, fp string, t Tested) bool {
 		current := s.listsKey(slot, fp) || s.expects(slot, fp)
-		if t.Failure == nil && (c.From == "" || t.Result != TestFailed) {
+		if t.Failure == nil && (c.From == "" || t.Result != TestFailed) { // no failure; a report without From is from before protocol 6
 			return current && t.Opens == c.Opens
 		}
 		_, absent := s.AbsentKey(slot, fp)
@@ -166,5 +167,7 @@ func (c *ReportTested) replaces(old Tested) bool {
 	if c.Result == TestVerified || c.Result == TestFailed {
 		return true
 	}
+	// The weaker results, TestOpened and TestMissing, never replace a failure. They replace a result for other secrets, and TestOpened also
+	// replaces any result but TestVerified.
 	return old.Result != TestFailed && (old.Opens != c.Opens || (c.Result == TestOpened && old.Result != TestVerified))
 }

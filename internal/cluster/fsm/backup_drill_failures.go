@@ -30,10 +30,13 @@ func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 	if f == nil {
 		return true
 	}
+	// Of a node whose backups were drilled, the verified backup counts. Later ones count if no newer backup than that has failed.
 	if b, drilled := f.Nodes[node]; drilled {
 		return b.Verified > 0 && (index == b.Verified || (index > b.Verified && b.Repaired()))
 	}
-	for name, b := range f.Nodes { // the node may have the same kind of HSM
+	// No drill has tested this node's backups. They do not count while a member's failure is not repaired, because the node may have the
+	// same kind of HSM.
+	for name, b := range f.Nodes {
 		if _, member := s.Nodes[name]; member && !b.Repaired() {
 			return false
 		}
@@ -43,6 +46,7 @@ func (f *DrillFailure) counts(s *State, node string, index uint64) bool {
 
 // after returns the failure record of a key as it is after a report about the key. f may be nil.
 func (f *DrillFailure) after(s *State, c *ReportTested) *DrillFailure {
+	// Only two reports change the record: a failure, and the verification of a backup that did not count. Both must name the backup's node.
 	if c.From == "" || (c.Result != TestFailed && (c.Result != TestVerified || f.counts(s, c.From, c.Index))) {
 		return f
 	}
@@ -55,8 +59,8 @@ func (f *DrillFailure) after(s *State, c *ReportTested) *DrillFailure {
 	maps.DeleteFunc(nodes, func(name string, _ DrilledBackups) bool { return s.Nodes[name].Name == "" })
 	b := nodes[c.From]
 	if c.Result == TestFailed {
-		b = DrilledBackups{Failed: max(b.Failed, c.Index, 1)}
-	} else if !b.Repaired() || c.Index >= b.Failed {
+		b = DrilledBackups{Failed: max(b.Failed, c.Index, 1)} // at least 1, because 0 stands for none
+	} else if !b.Repaired() || c.Index >= b.Failed { // verifying an older backup must not undo a repair
 		b.Verified = c.Index
 	}
 	nodes[c.From] = b

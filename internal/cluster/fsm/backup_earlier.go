@@ -43,6 +43,7 @@ func (c BackupCards) InUse(point []byte) bool {
 // StillOpen returns the Opens of the earlier backups that need only the current recovery code and cards in use.
 func (b Backup) StillOpen() (list []string) {
 	for _, e := range b.Earlier {
+		// Take the cards of that time, and count those as lost that are no longer in use.
 		then := BackupCards{Need: e.Need, Known: slices.Clone(e.Cards)}
 		for i, k := range then.Known {
 			then.Known[i].Lost = !b.Cards.InUse(k.Point)

@@ -35,10 +35,13 @@ func (s *State) Era() string { return s.Cluster.Generation + s.Backup.Rollback.L
 // on purpose. It also reports true on a node that is only behind the leader.
 func (s *State) LacksChangesOf(p BackupPoint) bool {
 	s = s.Whole()
-	if p.Generation != s.Cluster.Generation { // a snapshot can be from before a forced recovery
+	// A forced recovery starts a new generation, and the machines may have been reset to a time before it. The backup shows that only if it
+	// is of a later generation: one that s has not left, and created after its node joined and after each forced recovery that s knows.
+	if p.Generation != s.Cluster.Generation {
 		givenUp := func(f Forced) bool { return f.Generation == p.Generation || !p.Created.After(f.Time) }
 		return p.Generation != "" && p.Created.After(s.Nodes[p.Node].Joined) && !slices.ContainsFunc(s.Forced, givenUp)
 	}
+	// In the same generation, the backup's last audit entry is either beyond the end of the log, or differs from the entry with its number.
 	e, kept := s.EntryAt(p.Seq)
 	return p.Seq > LastAuditSeq(s) || (kept && e.Hash != p.Hash)
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 )
 
-// Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores
-// it. So the state grows with the keys, not with the backups. Package internal/backups/catalog reads and writes these reports.
+// Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores it.
+// So the state grows with the keys, not with the backups. Package internal/backups/catalog reads and writes these reports.
+//
+// A "mark" is the record of one key in such a report. It has KeyMarkSize bytes, and begins with the key's KeyMarkID.
 
 // BackedUp lists the stored backups of a node that restore the keys of a slot.
 type BackedUp struct {
@@ -183,6 +185,7 @@ func (s *State) keepNeeded(b BackedUp, leaving string) {
 		return marks
 	}
 
+	// Strike out the keys that the remaining nodes have backed up, and then keep the files of b that have any of the rest.
 	for _, other := range s.CurrentBackups(b.Slot) {
 		for _, f := range other.Files {
 			if other.Node != leaving {

@@ -79,7 +79,8 @@ func (c *BeginAct) undoesRemoval(s *State, node string) func(ActKey) bool {
 	}
 }
 
-// kinds returns the kinds of keys that an act affects. One that names none may affect all of them.
+// kinds returns the kinds of keys (KeyKinds) that the slot's uses must allow for an act. An act that names no kind may affect all of them.
+// There is nothing to check for a package from a backup, or for restoring keys that the slot is expected to have.
 func (c *BeginAct) kinds(s *State) []string {
 	switch p := s.Packages[c.Package]; {
 	case c.Act == syncImport && p.Backup != nil && p.Slot == c.Slot: // the package was checked when it was recorded
@@ -102,6 +103,7 @@ func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
 		_, has := here.Keys[k.Fingerprint]
 		_, had := here.Gone[k.Fingerprint]
 		_, missed := lost[k.Fingerprint]
+		// The token never had the key. Either the key was not lost with the cluster, or it has come back to some node already.
 		return !has && !had && (!missed || s.knowsKey(c.Slot, k.Fingerprint))
 	})
 }

@@ -10,6 +10,9 @@ import (
 // rules are what a command declares about itself. Authorization, approvals, isolation and the audit log read the rules, and so need no
 // lists of commands. Every node must decide alike, so the rules of a released command change only with a new protocol.
 //
+// Policies are set on the names of acts, such as "key.destroy". A command "amounts to" an act if it can have the same result, and then
+// needs the approvals of that act's policy too.
+//
 // Create rules with personal, scriptable or report, which make each command state its scope and, unless it is a report, its effects.
 type rules struct {
 	scope
@@ -37,8 +40,8 @@ func (r rules) notByNodes(refusal error) rules {
 
 // A scope is what a command concerns. The slots of its object, such as an application, are added from the State.
 type scope struct {
-	slot  string   // a role for this slot is enough
-	slots []string // others that its actor must see
+	slot  string   // the slot that the command is about; a role for this slot is enough to send it
+	slots []string // further slots, which its actor must be allowed to see
 	keys  []string // fingerprints, for approvers and the audit log
 	nodes []string // a waiting request ends when one of them is removed
 
@@ -66,6 +69,7 @@ func ofRoles(roles []RoleGrant) (s scope) {
 	return s
 }
 
+// on returns the scope with the nodes that the command names.
 func (s scope) on(nodes ...string) scope {
 	s.nodes = nodes
 	return s
@@ -75,15 +79,15 @@ func (s scope) on(nodes ...string) scope {
 type effects struct {
 	is      []string                    // the acts whose policies apply, instead of its own name
 	also    []string                    // further acts that it amounts to
-	alsoNow func(*State, Meta) []string // those that depend on the State
+	alsoNow func(*State, Meta) []string // like also, for acts that depend on the State
 	alsoIn  func(*State) []string       // slots outside its scope whose own policies apply
 	removes seats                       // the tokens that leave their slots
 	policy  Policy                      // the Slot and Act of the policy that it changes
 
-	access func(*State, Meta) []access.Change // replaces the comparison
+	access func(*State, Meta) []access.Change // returns the access that it adds, instead of a comparison of two States
 	sends  bool                               // keys go to the nodes of its scope
 
-	loss lossRules
+	loss lossRules // how a loss of keys by the command is treated: see loss.go
 
 	account *PutAccount        // an account as it will be
 	opens   func(Actor) string // the account to which its actor can then log in, or ""
@@ -105,6 +109,7 @@ var noEffects effects
 // destroyActs are the acts whose policies apply to a command that gives up a key for good.
 var destroyActs = []string{keyDestroy, keyRemoveHere}
 
+// addsNoAccess is an effects.access for a command that never counts as adding access.
 func addsNoAccess(*State, Meta) []access.Change { return nil }
 
 // seats names the token of a node in one slot, or in all. If node is empty, it is the node that sends the command.

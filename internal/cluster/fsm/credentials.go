@@ -97,6 +97,7 @@ func (s *State) meet(in incident) {
 	}
 }
 
+// stay returns the rule for credentials that an event leaves as they are.
 func stay(why string) CredentialRule { return CredentialRule{Fate: Stays, Why: why} }
 
 const (
@@ -192,6 +193,7 @@ func (in incident) concerns(author Actor) bool {
 
 func disableOtherAccounts(s *State, in incident) { s.disableAccounts(in.trusted) }
 
+// endSessions logs out the incident's accounts. Only the people who force a recovery stay logged in.
 func endSessions(s *State, in incident) {
 	s.Accounts = maps.Clone(s.Accounts)
 	for _, name := range in.accounts {
@@ -226,11 +228,13 @@ func (c SigningClient) SuspendedAt() Event { return cmp.Or(c.SuspendedBy, Cluste
 
 const actSuspended = "signing.suspend"
 
+// suspendClients returns a CredentialRule.apply that suspends the signing clients with one kind of credential.
 func suspendClients(kind Credential) func(*State, incident) {
 	return func(s *State, in incident) {
 		for _, name := range sorted(s.SigningClients) {
 			c := s.SigningClients[name]
-			if c.credential() != kind || c.SuspendedBy == NodeStolen { // an exposed token stays exposed
+			// A later event must not replace NodeStolen as the cause, or a client whose secret was exposed could be resumed: see Ended.
+			if c.credential() != kind || c.SuspendedBy == NodeStolen {
 				continue
 			}
 			c.Suspended = true

@@ -8,9 +8,11 @@ import (
 	"time"
 )
 
-// Custodians can keep their shares on smart cards. A card counts while it is registered for the account that has the share. Removing a
-// card leaves the shares that are encrypted for it in the State. So a card that is found again still works, and the State can tell that a
-// lost card opens a share.
+// Custodians can keep their shares on smart cards. A card counts while it is registered for the account that has the share. Removing a card
+// leaves the shares that are encrypted for it in the State. So a card that is found again still works, and the State can tell that a lost
+// card opens a share.
+//
+// A spare is a further card of the same custodian, with copies of the same shares. A card is identified by its public key, the "point".
 
 // A CustodianCard is a smart card of a custodian. It is identified by its public key.
 type CustodianCard struct {
@@ -54,6 +56,7 @@ func (share Share) On(point []byte) bool {
 	return slices.ContainsFunc(share.Cards, func(c CardShare) bool { return bytes.Equal(c.Point, point) })
 }
 
+// card returns the index in c.Cards of the card with this public key, or -1.
 func (c Custodian) card(point []byte) int {
 	return slices.IndexFunc(c.Cards, func(k CustodianCard) bool { return bytes.Equal(k.Point, point) })
 }
@@ -141,6 +144,7 @@ func (s *State) addCard(account string, card CustodianCard) {
 	s.Custodians = with(s.Custodians, account, c)
 }
 
+// removeCard unregisters a card, and drops the custodian's record if it has neither a card nor a passphrase left.
 func (s *State) removeCard(account string, point []byte) {
 	c := s.Custodians[account]
 	c.Cards = slices.DeleteFunc(slices.Clone(c.Cards), func(k CustodianCard) bool { return bytes.Equal(k.Point, point) })
@@ -219,6 +223,7 @@ func (c *AddCustodianCard) apply(s *State, m Meta) error {
 	if err := s.MayAddCard(c.Account, c.Point); err != nil {
 		return err
 	}
+	// Every card but the first must be authorized by a card that is registered for the account now, which Beside names.
 	if k := s.Custodians[c.Account]; (len(k.Cards) > 0 || len(c.Beside) > 0) && k.card(c.Beside) < 0 {
 		return refuse("custodian-cards-changed", c.Account)
 	}
@@ -320,8 +325,9 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 		return refuse("no-card", CardCheck(c.Point))
 	case from != c.From:
 		return refuse("custodian-cards-changed", cmp.Or(from, c.From))
+	// At least one share must change hands. Otherwise no policy would apply, and the card would get the account's next shares.
 	case !slices.ContainsFunc(shares, func(share SlotShare) bool { return share.Account != c.Account }):
-		return refuse("card-without-shares", CardCheck(c.Point)) // no policy would apply, and the card would get the account's next shares
+		return refuse("card-without-shares", CardCheck(c.Point))
 	case len(s.Custodians[c.Account].Cards) > 0: // the first card must authorize a second: see AddCustodianCard
 		return refuse("card-has-holder", c.Account)
 	}
@@ -330,6 +336,7 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 		if own, has := share.Split.Share(c.Account); has && own.Index != share.Index {
 			return refuse("card-two-shares", c.Account, share.Slot)
 		}
+		// The card was removed from the share's holder, who still has the share on another card.
 		if share.Account != from && len(s.CardsOf(share.Share)) > 0 {
 			return refuse("card-is-a-copy", CardCheck(c.Point), share.Slot, share.Account)
 		}

@@ -7,9 +7,12 @@ import (
 	"time"
 )
 
-// A token keeps its authentication code and its domain key when the cluster's data is reset to an earlier time, or when the cluster
-// forgets the token's node. The State may then lack the shares and wrapped keys that open the token. So each node stores a copy of them,
-// and gives it back with CarrySeat. This file merges that copy with what the State has.
+// A token keeps its authentication code and its domain key when the cluster's data is reset to an earlier time, or when the cluster forgets
+// the token's node. The State may then lack the shares and wrapped keys that open the token. So each node stores a copy of them, and gives
+// it back with CarrySeat. This file merges that copy with what the State has.
+//
+// "Carried" is what the returning node brings. The fork is the time from which the node's history and the cluster's differ. A split is one
+// sharing of a code among custodians, and a generation is the number of a code in its slot (custody.go).
 
 // CarrySeat adds to a slot the shares and wrapped keys that open the sending node's token. It changes the code of no token, and creates
 // no account or role. The node's word proves nothing, so the command needs the approvals of the commands that it stands for.
@@ -81,6 +84,7 @@ type CarriedKey struct {
 	Sealed string `json:"sealed"`
 }
 
+// custodian returns a Custodian whose only key is k, with the given key ID.
 func (k CarriedKey) custodian(id string) Custodian {
 	return Custodian{Key: id, Public: k.Public, Sealed: k.Sealed}
 }
@@ -156,6 +160,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	}
 
 	slot.Custody = slices.Clone(slot.Custody)
+	// Merge the splits of the token's code, and of the code that it may be getting. A split can get another generation in the merge.
 	for _, generation := range []*int{&seat.Generation, &seat.Next} {
 		if i := slices.IndexFunc(c.Splits, func(p Split) bool { return p.Generation == *generation }); i >= 0 && c.Cluster == s.Cluster.ID {
 			p := c.mergeSplit(&slot, &seat, c.Splits[i])
@@ -174,6 +179,7 @@ func (c *CarrySeat) apply(s *State, m Meta) error {
 	}
 
 	c.keepSeal(&slot.Domain, m.Node)
+	// Take the carried SO PIN if the State has none for this token, or if only the carried one is wrapped for the domain's lock.
 	_, opens := slot.OfficerOf(m.Node, slot.Domain.Sealed.Lock)
 	if slot.Officers[m.Node].Serial != c.Serial || (!opens && c.Officer.Lock == LockID(slot.Domain.Sealed.Lock)) {
 		s.keepOfficer(&slot, m.Node, c.Officer)
@@ -195,7 +201,7 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 	newest, some := slot.Newest()
 	if i := slices.IndexFunc(slot.Custody, p.SameSecret); i >= 0 {
 		old := slot.Custody[i]
-		if old.ID == p.ID {
+		if old.ID == p.ID { // the same split; otherwise the same secret was shared again, and one split must win
 			p = old.withCardsOf(p)
 		} else if !c.later(p.Created, old.Created) {
 			p = old
@@ -212,6 +218,7 @@ func (c *CarrySeat) mergeSplit(slot *Slot, seat *Seat, p Split) Split {
 		return p
 	}
 
+	// The slot has no split of this secret. p becomes the newest split if it is later than the slot's newest, and otherwise the oldest.
 	p.Nodes = []string{seat.Node}
 	if _, taken := slot.Generation(p.Generation); taken { // both histories have used the number
 		p.SealedAs = cmp.Or(p.SealedAs, p.Generation)
@@ -251,6 +258,7 @@ func (p Split) withCardsOf(other Split) Split {
 		share := &p.Shares[i]
 		theirs, _ := other.Share(share.Account)
 		for _, card := range theirs.Cards {
+			// Add a missing copy of the same share, if this share is on cards at all and has room for another.
 			if n := len(share.Cards); theirs.Index == share.Index && n > 0 && n < maxCardsOfShare && !share.On(card.Point) {
 				share.Cards = append(slices.Clip(share.Cards), card)
 			}
@@ -262,6 +270,7 @@ func (p Split) withCardsOf(other Split) Split {
 // mergeKeys adds the custodian keys for the shares of p. The cluster may have removed a key from before the fork on purpose, so such a
 // key comes back only if the token could not be opened otherwise.
 func (c *CarrySeat) mergeKeys(s *State, p Split) {
+	// The first pass adds only the keys that were created after the fork. The second adds the others, if the split still cannot be opened.
 	for _, necessary := range []bool{false, true} {
 		if necessary && s.splitAvailability(c.Slot, p) != unreachable {
 			return
@@ -271,14 +280,14 @@ func (c *CarrySeat) mergeKeys(s *State, p Split) {
 			k := c.Custodians[share.Account]
 			own := s.Custodians[share.Account]
 			switch {
-			case share.Key == "" || k.Key != share.Key:
+			case share.Key == "" || k.Key != share.Key: // the node has brought no key for this share
 				continue
-			case k.Key == own.Key && c.later(k.Changed, own.Changed):
+			case k.Key == own.Key && c.later(k.Changed, own.Changed): // the same key, which was encrypted again later
 				own.Sealed = k.Sealed
 				own.Changed = k.Changed
 			case own.opens(share), !necessary && (c.Forked.IsZero() || !k.Created.After(c.Forked)):
 				continue
-			case own.HasPassphrase():
+			case own.HasPassphrase(): // the custodian has another key, which stays the main one
 				own.Carried = with(own.Carried, k.Key, CarriedKey{k.Public, k.Sealed})
 			default: // the key is of no use until an officer gives an account with this name a role
 				own.Key = k.Key
@@ -298,18 +307,19 @@ func (c *CarrySeat) hasDomainOf(s *State, slot Slot) bool {
 	switch d := slot.Domain; {
 	case c.Domain.ID == "":
 		return false
-	case d.ID == c.Domain.ID:
+	case d.ID == c.Domain.ID: // the same domain: take the carried seal if only that is for the current backup key and code
 		return c.Domain.Opens(s.Backup) && !d.Opens(s.Backup)
-	case d.ID != "":
+	case d.ID != "": // another domain: take the carried one if it is later, and has a confirmation by a recovery code
 		return len(c.Domain.Sealed.Vouch) > 0 && c.later(c.Domain.Created, d.Created)
 	}
-	// A token that was added without a domain has no SO PIN, and could never join.
+	// The slot has no domain. It takes the carried one only if it has no keys in escrow, and if all its tokens were in the slot of that
+	// domain. A token that was added without a domain has no stored SO PIN, and could never join.
 	unknown := func(node string) bool { return !slices.Contains(c.Tokens, slot.Seats[node].Serial) }
 	return !s.hasEscrowed(c.Slot) && !slices.ContainsFunc(sorted(slot.Seats), unknown)
 }
 
-// keepSeal stores the carried domain key beside the cluster's, if it is wrapped for another recovery code. Only a person knows which of
-// the two recovery codes still exists.
+// keepSeal stores the carried domain key in d.Sealed.Carried, in addition to the cluster's, if it is wrapped for another recovery code.
+// Only a person knows which of the two recovery codes still exists. A seal that an earlier node has carried is not replaced.
 func (c *CarrySeat) keepSeal(d *Domain, node string) {
 	theirs := c.Domain.Sealed
 	if d.ID != c.Domain.ID || theirs.Code == d.Sealed.Code || len(theirs.Vouch) == 0 {

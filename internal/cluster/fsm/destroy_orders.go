@@ -113,7 +113,7 @@ func withoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
 // at the end of the list: see withoutReserve.
 func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	limit := maxDestroyed
-	spare := []Destruction(nil)
+	spare := []Destruction(nil) // the orders that may be forgotten
 	if s.Protocol() >= ProtocolExpected && !ender.Confirmed() {
 		limit = withoutReserve(limit)
 	}
@@ -137,7 +137,8 @@ func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	return nil
 }
 
-// spareOrder reports whether an order may be forgotten to make room. A person's order stays, since the key may have leaked.
+// spareOrder reports whether an order can be spared, that is, forgotten to make room. It must have been carried out. A person's order
+// always stays, since the key may have leaked.
 func (s *State) spareOrder(d Destruction) bool { return d.Ender() != EndedByPerson && s.carriedOut(d) }
 
 // carriedOut reports whether no member of the slot has yet to destroy the key.
@@ -182,7 +183,8 @@ func (c *WithdrawDestruction) apply(s *State, _ Meta) error {
 		return refuse("destruction-begun", clip(c.Key), c.Slot)
 	}
 
-	for _, id := range sorted(s.Acts) { // a node checks the order again after it has recorded this act
+	// A node first records its act, and then checks the order again. So it either sees the withdrawal, or its act is found here.
+	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
 		if _, asked := d.Nodes[act.Node]; asked && act.Act == actDestroyHere && act.Object == "slot/"+c.Slot {
 			return refuse("destruction-running", act.Node, c.Slot)

@@ -9,8 +9,12 @@ import (
 )
 
 // The tokens of a slot with a key domain share a domain key, which is the only key that can wrap their private keys. The State has the
-// domain key only in wrapped form, for the backup key. An act in which a node handles the domain key is called a ceremony.
-// internal/keys/domains/DESIGN.md has the design.
+// domain key only in wrapped form, for the backup key. internal/keys/domains/DESIGN.md has the design. The terms are:
+//   - A ceremony is an act in which a node handles the domain key.
+//   - A lock is an encoded hsm.Lock: the public half of the backup key, and its private half in an encrypted form that only the recovery
+//     code or smart cards open. To relock a domain is to wrap its key for a new backup key.
+//   - A seal is the domain key, wrapped for a lock.
+//   - A code confirms a domain by an HMAC over the seal (Vouch). So a ceremony can detect a domain that a compromised node has made up.
 
 // A Domain is the key domain of a slot. The zero value is none.
 type Domain struct {
@@ -167,7 +171,8 @@ func (s *State) checkDomainAct(c *BeginAct, m Meta) error {
 		return refuse("domain-after-escrow", c.Slot)
 	case c.Domain && c.Act != slotCreate && slot.Seats[node].Waits:
 		return refuse("outside", node, c.Slot)
-	case c.Domain && c.Act != slotCreate && !s.isCurrent(slot): // Authorize reads the accounts of current slots only
+	// Authorize checks the allowed accounts only of slots that have tokens, so those of a slot without tokens are checked here.
+	case c.Domain && c.Act != slotCreate && !s.isCurrent(slot):
 		return slot.Refuses(m.Actor)
 	}
 	return nil
@@ -246,22 +251,23 @@ func (c *SetDomain) apply(s *State, m Meta) error {
 	switch next := (Domain{c.ID, m.Time, c.By.String(), m.Node, c.Sealed}); {
 	case err != nil:
 		return err
-	case seat.Waits || (!seated && c.ID != c.Replaces):
+	case seat.Waits || (!seated && c.ID != c.Replaces): // only an admitted token can bring a new domain key
 		return refuse("outside", m.Node, c.Slot)
 	case !s.InCeremony(c.Slot, m.Node):
 		return refuse("domain-no-ceremony", m.Node, c.Slot)
-	case slot.Domain.ID != c.Replaces || !next.Opens(s.Backup):
+	case slot.Domain.ID != c.Replaces || !next.Opens(s.Backup): // the domain, backup key or recovery code has changed meanwhile
 		return refuse("domain-changed", c.Slot)
 	case refused != nil:
 		return refused
 	case slot.Domain.ID == "" && slot.WrappingKey().ID != "":
 		return refuse("wrapping-key-in-domain", c.Slot)
-	case c.ID == c.Replaces:
+	case c.ID == c.Replaces: // the same domain key with a new seal
 		slot.Domain.Sealed = c.Sealed
 	default:
 		slot.Domain = next
 	}
 
+	// Take an SO PIN that was wrapped again only if the slot still has the SO PIN of the same token.
 	for _, node := range sorted(c.Officers) {
 		if slot.Officers[node].Serial == c.Officers[node].Serial {
 			slot.Officers = with(slot.Officers, node, c.Officers[node])
@@ -296,7 +302,7 @@ func (s *State) withProtection(label string, h, old Held, at time.Time) Held {
 	case old.Protected:
 		h.ProtectedSince = old.ProtectedSince
 		h.Born = old.Born
-	case old.Fingerprint != "":
+	case old.Fingerprint != "": // the node had the key before, without protection
 		h.ProtectedSince = at
 		h.Born = false
 	default:

@@ -7,8 +7,17 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A key domain can have a spare code, which opens the domain key without the recovery code and the smart cards. This file keeps the
-// domain key and the SO PINs as they are wrapped for that code.
+// A key domain (domains.go) can have a spare code: a second code on paper, which opens the domain key and the SO PINs if the recovery code
+// or the smart cards are lost. This file keeps these secrets as they are wrapped for the spare code, and decides who may change them.
+//
+// A "lock" here is no mutex, but an encoded hsm.Lock: a public key for which secrets are wrapped, together with its private key in an
+// encrypted form that only a code or smart cards open. The spare code has a lock of its own.
+//
+// Root on a compromised node can write to the State, so a ceremony does not trust a SpareSeal as it finds it. It verifies two values, which
+// this package only stores:
+//   - Vouch is an HMAC by the spare code. It keeps an attacker from recording a domain key that they know, wrapped for the real lock.
+//   - Link is the key of that HMAC, encrypted for the recovery code. It keeps an attacker from recording a spare code of their own, for
+//     which the next domain key would be wrapped.
 
 const (
 	protocolSpare = 6
@@ -39,6 +48,7 @@ func (o Officer) ForSpare() Officer {
 	return Officer{Serial: o.Serial, Lock: o.SpareLock, Key: o.SpareKey}
 }
 
+// validate accepts a seal that is complete, or one that is empty apart from Set, which stands for no spare code.
 func (p SpareSeal) validate() error {
 	if len(p.Code)+len(p.Lock)+len(p.Key)+len(p.Vouch)+len(p.Link) == 0 {
 		return nil
@@ -48,15 +58,19 @@ func (p SpareSeal) validate() error {
 		checkRange("size of the confirmation", len(p.Vouch), sha256.Size, sha256.Size), checkRange("size of the link", len(p.Link), 1, maxText))
 }
 
-// nextSpare returns the spare seal that a domain has after a ceremony. Only an act that was approved for that purpose can add a spare
-// code.
+// nextSpare returns the spare seal that a domain has after the ceremony that c reports. was is the seal in the State.
 func (c *SetDomain) nextSpare(s *State, m Meta, was SpareSeal) (SpareSeal, error) {
 	next := c.Sealed.Spare
 	switch {
+	// A compare-and-swap: the ceremony reports the Set that it has read. Another value means that the spare code has changed since.
 	case !next.Set.Equal(was.Set):
 		return next, refuse("domain-changed", c.Slot)
+	// The spare code stays the same. The wrapped key, Vouch and Link may be new.
 	case next.Code == was.Code && LockID(next.Lock) == LockID(was.Lock):
 		return next, nil
+	// Adding or removing a spare code needs a running act that was authorized for that purpose. Only a ceremony that replaces the domain,
+	// so that c.ID differs from c.Replaces, may drop the spare code without such an act. The old seal holds only the old domain key, and
+	// the ceremony wraps the new key only for a spare code that it could verify.
 	case next.Code != "" && !s.inCeremony(c.Slot, m.Node, spareCreate),
 		next.Code == "" && c.ID == c.Replaces && !s.inCeremony(c.Slot, m.Node, spareRemove):
 		return next, refuse("domain-no-ceremony", m.Node, c.Slot)
@@ -76,21 +90,25 @@ func (s *Slot) dropStaleSpares() {
 	}
 }
 
-// mergeSpare gives a slot the spare code that was set or removed last: the returning node's, or the one that the slot had before.
+// mergeSpare decides which spare code a slot has after a node has returned with its own copy of the domain (custody_carry.go). The later
+// decision wins, whether it has created a spare code or removed one.
+//
+// before is the slot as the cluster had it. slot is the result so far, whose domain is already either the cluster's or the node's.
 func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
-	ours := before.Domain.Sealed.Spare
-	theirs := c.Domain.Sealed.Spare
-	spare := &slot.Domain.Sealed.Spare
+	ours := before.Domain.Sealed.Spare // the cluster's
+	theirs := c.Domain.Sealed.Spare    // the returning node's
+	spare := &slot.Domain.Sealed.Spare // the result
 	switch {
-	case slot.Domain.ID != c.Domain.ID || ours.Set.Equal(theirs.Set):
+	case slot.Domain.ID != c.Domain.ID || ours.Set.Equal(theirs.Set): // the node's domain was not taken, or both know the same decision
 	case c.later(theirs.Set, ours.Set):
 		*spare = theirs
-	case slot.Domain.ID == before.Domain.ID:
+	case slot.Domain.ID == before.Domain.ID: // ours wins, and is for the slot's domain
 		*spare = ours
-	default: // ours opens only the domain that was replaced
+	default: // ours wins, but opens only the domain that was replaced, so no spare code is left
 		*spare = SpareSeal{Set: ours.Set}
 	}
 
+	// Either side may have the SO PIN of the node's token as it is wrapped for the spare code that has won.
 	for _, known := range []Officer{before.Officers[node], c.Officer} {
 		if o := slot.Officers[node]; o.Serial == known.Serial && spare.Opens(known) && !spare.Opens(o) {
 			o.SpareLock = known.SpareLock
@@ -101,7 +119,8 @@ func (c *CarrySeat) mergeSpare(slot *Slot, before Slot, node string) {
 	slot.dropStaleSpares()
 }
 
-// spareGrants returns the grant for the domain's spare code, if it has one.
+// spareGrants returns the access that the holder of the domain's spare code has, if there is such a code (access_grants.go). The lock is in
+// Terms, which is only compared: so the same code with another lock counts as new access.
 func (d Domain) spareGrants() []access.Grant {
 	if !d.HasSpare() {
 		return nil

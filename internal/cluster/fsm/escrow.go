@@ -249,6 +249,8 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 		return refuse("outside", m.Node, c.Slot)
 	}
 
+	// For another slot the key comes from elsewhere, so that slot must allow existing keys of its kind. Its own slot may allow new ones
+	// instead.
 	uses := []string{e.Use}
 	if e.Slot == c.Slot {
 		uses = UsesOfKey(e.Use)
@@ -265,6 +267,7 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 		return refuse("recovery-no-policy")
 	}
 
+	// Count the people who could approve a request for this recovery.
 	asked := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: ListOf(labels(s.withIDs(c.origins(s)))...)}
 	able := 0
 	for _, account := range s.Accounts {
@@ -284,6 +287,7 @@ func (s *State) levelOf(e Escrowed) int { return max(e.Level, s.Slots[e.Slot].Se
 
 // completeRecoveryPackage completes the record of a package with a key from escrow. The package must be for the approved token.
 func (s *State) completeRecoveryPackage(p *Package, m Meta) error {
+	// Such a package names the act of recovery in place of a backup. The act must be running on the sending node, for this key and slot.
 	act := s.Acts[p.Backup.ID]
 	if len(p.Keys) != 1 || act.Act != escrowRecover || act.Recovers != p.Keys[0] || act.Node != m.Node || act.Object != "slot/"+p.Slot {
 		return refuse("recovery-not-approved")

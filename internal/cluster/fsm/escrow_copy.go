@@ -11,6 +11,8 @@ import (
 // This file tracks whether the copies in escrow are verified. The cluster cannot read a copy, so it relies on the reports of nodes that
 // have opened it. No single node can make a copy count as good if another node could check it, or discard a copy whose removal needs
 // approval. node/escrow/DESIGN.md has the reasons.
+//
+// To "list" a copy is to add it to the State. The node that has listed a copy is Escrowed.Node.
 
 // ProtocolVerified is the first Protocol in which copies in escrow are verified.
 const ProtocolVerified = 4
@@ -126,7 +128,7 @@ func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
 func (s *State) findEscrowAct(fingerprint string, e Escrowed, m Meta) (newer Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		switch act := s.Acts[id]; {
-		case act.Master != e.Master || act.Node != m.Node || act.Actor != m.Actor || act.Object != "slot/"+e.Slot:
+		case act.Master != e.Master || act.Node != m.Node || act.Actor != m.Actor || act.Object != "slot/"+e.Slot: // the act is about something else
 		case act.Escrows == fingerprint:
 			return act, true
 		case act.Escrows == "" && !found && !s.knewKey(fingerprint, act.Started):
@@ -158,6 +160,7 @@ func (s *State) listCopy(fingerprint string, e Escrowed, m Meta) error {
 		return refuse("escrow-without-action", clip(e.Label), m.Node)
 	}
 
+	// An act may add only one copy.
 	act.Master = ""
 	act.Escrows = ""
 	s.Acts = with(s.Acts, act.ID, act)
@@ -186,6 +189,7 @@ func (s *State) dropReplacement(fingerprint string) {
 func (s *State) resolveReplacement(fingerprint string, m Meta) {
 	next, waits := s.Escrow.Replacements[fingerprint]
 	old := s.Escrow.Keys[fingerprint]
+	// The choice is safe once another node has verified one of the two copies, or the old copy has failed on all nodes.
 	if !waits || (!old.Confirmed() && !next.Confirmed() && !s.failedEverywhere(old)) {
 		return
 	}
@@ -235,6 +239,7 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 			if !there || e.Digest() != r.Copy || e.Confirmed() || !slices.Contains(s.EscrowVerifiers(e.Master), m.Node) {
 				continue
 			}
+			// The only second result that counts is a success after a failure.
 			if said, again := e.Checks[m.Node]; again && (said.Problem == "" || r.Problem != "") {
 				continue
 			}

@@ -8,16 +8,19 @@ import (
 	"strings"
 )
 
-// A key whose identity cannot be verified gets its fingerprint from its names, or from a public key with its ID. Another token
-// may have a different key with that fingerprint, so such a match never counts as a copy.
+// A fingerprint normally comes from a key's public key or check value, and so identifies the key on any token. If a node cannot verify
+// which key it has, the fingerprint comes from the key's names (class, type, ID and label), or from an unverified public key with the same
+// ID. Another token may have a different key with that fingerprint, so such a match never counts as a copy. This file tells the two kinds
+// of fingerprints apart. A "doubt" is the reason why a key's identity is not verified.
 
-// DoubtTrait is the letter in Held.Traits that has the key's hsm.DoubtCode.
+// DoubtTrait marks the key's hsm.DoubtCode in Held.Traits. Traits is a list of attributes, separated by spaces, each a letter followed by a
+// value. So "k6" is the doubt code 6, and "k0" says that there is no doubt.
 const DoubtTrait = "k"
 
 // protocolIdentified is the first protocol in which commands do not count a match by name as a copy.
 const protocolIdentified = 4
 
-// Doubt returns the hsm.DoubtCode that the node reported for the key. Programs of protocol 2 report none.
+// Doubt returns the hsm.DoubtCode that the node reported for the key. told is false if it reported none, as programs of protocol 2 do.
 func (h Held) Doubt() (code int, told bool) {
 	for part := range strings.FieldsSeq(h.Traits) {
 		if value, is := strings.CutPrefix(part, DoubtTrait); is {
@@ -34,11 +37,14 @@ func (h Held) Identified() bool {
 	if code, told := h.Doubt(); told {
 		return code == 0
 	}
-	if h.Obstacle == "" { // a key that only its names identify always has an obstacle
+	// The node has reported no doubt code, so the answer is inferred. Obstacle says why a key cannot be copied, and a key that only its
+	// names identify always has one.
+	if h.Obstacle == "" {
 		return h.Fingerprint != ""
 	}
-	kind, _, _ := strings.Cut(h.Type, " ")
-	// A key without a label is reported with that of its certificate.
+	kind, _, _ := strings.Cut(h.Type, " ") // "AES" of "AES 256"
+	// The key is identified unless its names give its fingerprint. The empty label is tried too, because a key without a label is reported
+	// with the label of its certificate.
 	return h.Fingerprint != Nameprint(h.Class, kind, h.ID, h.Label, 0) && h.Fingerprint != Nameprint(h.Class, kind, h.ID, "", 0)
 }
 

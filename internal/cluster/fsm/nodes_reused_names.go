@@ -20,7 +20,8 @@ func (s *State) revokeNodeConsent(n Node, m Meta) {
 	}
 
 	s.meet(incident{Meta: m, event: NodeRemoved, protocol: s.Protocol(), node: n})
-	for _, label := range sorted(s.Slots) { // an earlier generation stays while some token has its code
+	// Remove the node from all splits, not only from the newest: an earlier split stays while some token has its code.
+	for _, label := range sorted(s.Slots) {
 		slot := s.Slots[label]
 		if !slices.ContainsFunc(slot.Custody, func(p Split) bool { return slices.Contains(p.Nodes, n.Name) }) {
 			continue

@@ -101,7 +101,7 @@ func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now t
 	return p, nil
 }
 
-// intend changes s, which is a copy, as the reports of a node will after the act.
+// intend applies the expected result of an act to s, which must be a copy. The real State changes only when the node reports that result.
 func (c *BeginAct) intend(s *State, m Meta) {
 	slot := s.Slots[c.Slot]
 	seat, seated := slot.Seats[m.Node]
@@ -117,6 +117,7 @@ func (c *BeginAct) intend(s *State, m Meta) {
 	case c.Act == slotSetMode && c.Mode != "":
 		seat.Mode = c.Mode
 		seat.Kept = c.Kept
+	// A token stays usable if its node has the code, because the code is generated or stored there.
 	case c.Act == "slot.deactivate" && seat.State == Active && seat.Mode != Generated && !seat.Kept:
 		seat.State = Down
 	default:

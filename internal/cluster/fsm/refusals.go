@@ -73,6 +73,7 @@ func Sentence(reason, values string) string {
 	return fillSentence(r.text, list)
 }
 
+// forms matches {one|many} in the text of a refusal.
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
 
 // fillSentence puts values into the text of a refusal. In the text, {one|many} stands for the first form if the first value is "1", and
@@ -105,6 +106,7 @@ func (e *Error) legacySentence() string {
 	return e.recorded
 }
 
+// formatLegacy returns the sentence for a refusal in the wording of protocol 2.
 func formatLegacy(reason string, values []any) string {
 	text, other := legacySentences[reason]
 	if !other {

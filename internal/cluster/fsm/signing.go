@@ -49,6 +49,7 @@ type SigningClient struct {
 	Copies   []ClientCopy `json:"copies,omitempty" since:"5"`   // the copies of a client for replicas; where the client is shown with its state, only those in contact
 }
 
+// expired returns the refusal for a client that has expired.
 func (c SigningClient) expired() error {
 	return refuse("signing-expired", c.Name, c.Until.UTC().Format(time.DateOnly))
 }
@@ -202,6 +203,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		return refuse("signing-full", len(s.SigningClients))
 	}
 
+	// The sender does not decide the fields that record the client's history and use.
 	p.By = m.Actor.String()
 	p.Created = m.Time
 	p.Signed = nil

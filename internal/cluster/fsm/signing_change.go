@@ -42,6 +42,7 @@ func (c *ChangeSigningClient) describe() (string, string) {
 		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + describeRights(c.Rights) + describeNewKeys(c.NewKeys)
 }
 
+// appliedTo returns the client p as it is after the change.
 func (c *ChangeSigningClient) appliedTo(p SigningClient) SigningClient {
 	p.Name = c.Name
 	p.Slot = c.Slot
@@ -75,7 +76,7 @@ func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 		return refuse("signing-exposed", c.Name)
 	case p.Suspended: // those who approve resuming it would not see the change
 		return refuse("signing-suspended", c.Name)
-	case c.Until.Equal(p.Until):
+	case c.Until.Equal(p.Until): // an end that does not change is not checked again
 	case !m.Time.Before(c.Until):
 		return refuse("signing-past", c.Until.UTC().Format(time.RFC3339))
 	case c.Until.After(m.Time.AddDate(maxClientYears, 0, 0)):

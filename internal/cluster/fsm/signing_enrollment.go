@@ -173,6 +173,7 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 	switch {
 	case !has || !m.Time.Before(from.Until):
 		return refuse("client-replaced", c.Name)
+	// A client for replicas needs a working enrollment code to renew, and any other client must not send one.
 	case (p.Replicas || c.Code != "") && (!p.Replicas || p.Code.Hash != c.Code || !p.Code.Works(m.Time)):
 		return refuse("client-code", c.Name)
 	case m.Time.Before(p.Machine.NextRenewal()):

@@ -9,8 +9,12 @@ import (
 	"time"
 )
 
-// A PKCS#11 client changes a slot, not one token. The commands in this file order the other nodes to repeat what the client has done on
-// one node. Nodes send them within a running act, which was authorized and recorded under the client's name.
+// A PKCS#11 client changes a slot, not one token. The commands in this file order the other nodes to repeat what the client has done on one
+// node. Nodes send them within a running act, which was authorized and recorded under the client's name.
+//
+// An order waits in the Inventory of a node until that node reports it as done or refused. A node "judges" an order by checking that it
+// changes only the certificates of keys that the client may use. A "claim" stands for a key or a name that a running act changes, and keeps
+// other acts from changing it at the same time.
 
 const (
 	certificateChange = "certificate.change"
@@ -242,6 +246,7 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 		return err
 	}
 
+	// The key is new if the sending node has first reported it during the act, and no other node had it earlier.
 	first, has := s.Keys[c.Slot][m.Node].Keys[c.Key]
 	isNew := has && !first.Since.Before(act.Started) && m.Time.Sub(act.Started) < abandonWithin
 	d := Destruction{Slot: c.Slot, Key: first, Time: m.Time, By: act.Actor.String(), Reason: abandonedReason, Nodes: map[string]Destroyed{}}
@@ -272,6 +277,7 @@ func (s *State) Claimed(slot string, claims []string, now time.Time) bool {
 	return false
 }
 
+// claims returns all claims of the act, whether or not an approval covers them.
 func (c *BeginAct) claims() []string { return slices.Concat(c.Claims.Items(), c.Reserves.Items()) }
 
 // claim refuses an act if another one already holds one of its claims.

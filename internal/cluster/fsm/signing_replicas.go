@@ -116,10 +116,10 @@ func (c *ReportCopies) apply(s *State, m Meta) error {
 		}
 		_, valid := p.Machine.With(k.Certificate)
 		switch i := slices.IndexFunc(copies, func(known ClientCopy) bool { return known.ID == k.ID }); {
-		case !valid:
+		case !valid: // the copy uses a credential that has ended
 		case i < 0:
 			copies = append(copies, k)
-		case k.Stopped || (!copies[i].Stopped && !k.Seen.Before(copies[i].Seen)):
+		case k.Stopped || (!copies[i].Stopped && !k.Seen.Before(copies[i].Seen)): // a stop is final; otherwise the later report wins
 			copies[i] = k
 		}
 	}

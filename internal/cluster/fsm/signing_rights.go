@@ -48,14 +48,17 @@ func ChangesSlot(right string) bool {
 	return NeedsModule(right) && !isSecretRight(right) && !isDataKeyRight(right)
 }
 
+// isSecretRight reports whether a right is for using the secret keys of the slot.
 func isSecretRight(right string) bool { return right == RightAES || right == RightHMAC }
 
+// isDataKeyRight reports whether a right is for deriving or wrapping a client's own keys.
 func isDataKeyRight(right string) bool { return right == RightDerive || right == RightWrap }
 
 // protocolDataKeys is the first protocol whose clients derive and wrap.
 const protocolDataKeys = 6
 
-// protocolOfRights returns the protocol that some rights need, beyond that of their field.
+// protocolOfRights returns the protocol that all members need before a client can have these rights. It is 0 if they are as old as the
+// field Rights.
 func protocolOfRights(rights []string) int {
 	switch {
 	case slices.Contains(rights, RightSeal):
@@ -106,8 +109,9 @@ func checkRights(rights []string) error {
 	return nil
 }
 
-// mayGrant refuses rights that the kind of client cannot have. It also refuses a new right to create keys, or a new purpose for them,
-// that the slot does not allow. Anyone who may add a client has all other rights, and so may grant them.
+// mayGrant refuses rights that the kind of client cannot have. It also refuses a new right to create keys, or a new purpose for them, that
+// the slot does not allow. Anyone who may add a client has all other rights, and so may grant them. p is the client as it will be; before
+// is the client as it was, or zero for a new one.
 func (s *State) mayGrant(p, before SigningClient) error {
 	if i := slices.IndexFunc(p.Rights, NeedsModule); i >= 0 && !p.PKCS11 {
 		return refuse("client-right-kind", p.Rights[i])

@@ -17,10 +17,10 @@ const (
 	// MaxUnmet bounds the attributes of an Unmet.
 	MaxUnmet = 32
 
-	// NotExtractable is the attribute that sealing meets.
+	// NotExtractable is the one attribute that a key can still get later, by being sealed.
 	NotExtractable = "CKA_EXTRACTABLE=false"
 
-	// keptUnmet is the number of records from which those of former keys are dropped.
+	// keptUnmet is the size of State.Unmet above which a new record drops those of the keys that its slot no longer knows.
 	keptUnmet = 10_000
 )
 
@@ -34,7 +34,8 @@ type Unmet struct {
 	Sealable   bool     `json:"sealable,omitempty"` // the key is made non-extractable if that client has the right "non-extractable"
 }
 
-// UnmetOf returns what a key still lacks, or the zero value.
+// UnmetOf returns the requested attributes that a key still lacks, or the zero value. NotExtractable is left out once no copy of the key is
+// extractable.
 func (s *State) UnmetOf(slot, fp string) Unmet {
 	u := s.Unmet[destructionName(slot, fp)]
 	if !slices.Contains(u.Attributes, NotExtractable) {

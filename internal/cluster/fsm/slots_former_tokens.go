@@ -106,6 +106,7 @@ func (s *State) admittedTokenHas(slot Slot, fp string) bool {
 // formerKeys collects keys in a map that the caller owns.
 type formerKeys map[string]FormerKey
 
+// add records a key. A key that is known keeps its label and the stricter purpose, and counts as deleted only if both records say so.
 func (keys *formerKeys) add(fp string, k FormerKey) {
 	if old, known := (*keys)[fp]; known {
 		k = FormerKey{Label: old.Label, Use: stricterUse(old.Use, k.Use), Deleted: old.Deleted && k.Deleted}
@@ -147,6 +148,8 @@ func (s *State) recordRemovedSlot(slot Slot, protocol int) {
 
 	slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys
 
+	// The slot is worth remembering if it had keys, a key domain or restrictions, or if one of its tokens was guarded: the token may have
+	// keys that were never reported, people have or had its code, or it had a certified security level.
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}

@@ -58,6 +58,7 @@ func (s *State) creatingAct(label, node string) (latest Act, begun bool) {
 // mustWait reports whether a new token must wait for admission, as it must if an act that its admission amounts to was not approved. A
 // user who may decide about codes admits a token by creating it.
 func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
+	// A token joins if the slot has or had other tokens. Where only some accounts may use the slot, one of them must have added it.
 	joins := len(without(slot.Seats, seat.Node)) > 0 || s.continuesWithAnother(slot, seat)
 	if joins && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
@@ -65,6 +66,8 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if slot.awaitsCustodians(seat) || s.wasStolen(slot, seat) {
 		return true
 	}
+	// Each act that the admission amounts to must have been approved with the creation, if a policy covers it. An act that only security
+	// officers decide needs an officer's decision even without a policy.
 	created, _ := s.creatingAct(slot.Label, m.Node)
 	passed := created.Passed.Items()
 	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
@@ -90,6 +93,7 @@ func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 	if s.Protocol() < protocolAccess || seat.Mode != Generated {
 		return false
 	}
+	// Only the change of one token from a code that users have to a generated code adopts it.
 	if old.Serial != seat.Serial || old.Mode != Manual {
 		return seat.Adopted
 	}

@@ -139,8 +139,10 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 	r := cmd.rules()
 	for _, label := range labels(slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return len(slot.Policies) == 0 })) {
 		for _, p := range s.bindingPolicies(s.Labeled(label)) {
-			// Changing a policy normally needs that policy's approvals. If it lacks approvers, it does not, or the policy could never be
-			// met again. Approvers can be lacking only after a restore or the removal of the slot: see keepsApprovers.
+			// A policy applies to its own act, and to a command that would get around it (evades). The latter does not hold for a policy
+			// that lacks approvers, or it could never be met again. That happens only after a restore or the removal of the slot: see
+			// keepsApprovers. Officers whom a person has disabled still count as approvers here (guardsItself), except for the command that
+			// enables one of them again.
 			if slices.Contains(acts[label], p.Act) || (s.evades(cmd, r, m, p) && (s.changeable(p) || (s.guardsItself(p) && !s.enablesNeeded(r.account)))) {
 				rules = append(rules, p)
 			}
@@ -153,6 +155,7 @@ func (s *State) slotRules(cmd Command, m Meta) (rules []Policy) {
 		}
 	}
 
+	// Taking keys out of the slot's rules is like changing who may use the slot. It needs the approvals for that, and a security officer.
 	if s.takesKeysOut(cmd) {
 		if p, set := s.Policies[slotPartition]; set {
 			rules = append(rules, p)
@@ -225,7 +228,13 @@ func (s *State) actsBySlot(cmd Command, m Meta) map[string][]string {
 	return acts
 }
 
-// evades reports whether a command changes a slot's policy or who approves under it, or takes keys out of the policy's reach.
+// evades reports whether a command could get around the policy p of a slot. That is so if the command:
+//   - brings keys of the slot into another slot,
+//   - removes the slot's last token, or forgets the removed slot,
+//   - changes the policy itself,
+//   - adds a passkey to an officer of the slot, while approvals must be signed,
+//   - makes somebody an officer of the slot, or lets its actor log in as one, or
+//   - lets an officer of the slot ask in another name, and then approve in their own.
 func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
 	slot := s.Labeled(p.Slot)
 	if act, begins := cmd.(*BeginAct); begins && act.Slot != p.Slot {
@@ -264,6 +273,7 @@ func (s *State) takesKeysOut(cmd Command) bool {
 	act, begins := cmd.(*BeginAct)
 	return begins && slices.ContainsFunc(s.withIDs(act.origins(s)), func(origin Slot) bool {
 		now, there := s.Slots[act.Slot]
+		// Keys do not leave if they return to their own slot, or if the act creates a token under the label of their removed slot.
 		returns := origin.Label == act.Slot && ((there && now.ID() == origin.ID()) || (!there && act.Act == slotCreate))
 		return origin.hasOwnRules() && !returns
 	})

@@ -60,6 +60,7 @@ func (s *State) restrict(slot *Slot, r *Restrictions, m Meta) {
 		record(policySet, "its own policy on "+p.Act)
 	}
 
+	// If the node's uses and accounts are the newer ones, the slot keeps only the uses and accounts that both sides allow.
 	if !r.Partition.Set.After(slot.Partition.Set) {
 		return
 	}

@@ -40,7 +40,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 		switch {
 		case begins && act.changesKind(s, kind):
 			uses = []string{newKey + kind}
-		case begins && act.Brings:
+		case begins && act.Brings: // the keys come from elsewhere, so the use for new keys is not enough
 			uses = []string{kind}
 		}
 		if err := slot.Refuses(a, uses...); err != nil {

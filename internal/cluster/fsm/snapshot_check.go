@@ -19,11 +19,13 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 		return nil
 	}
 
+	// The new audit log must continue the old one.
 	last := LastAuditSeq(old)
 	if e, ok := now.EntryAt(last); ok && e.Hash != old.Audit[len(old.Audit)-1].Hash {
 		changed = append(changed, fmt.Sprintf("audit trail/%d", last))
 	}
 
+	// told has the objects that the new audit entries name. Any such entry counts as the explanation for a change of its object.
 	told := map[string]bool{}
 	for _, e := range now.Audit {
 		if e.Seq > last {
@@ -37,6 +39,7 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 		}
 	}
 
+	// differ adds to changed the objects of one kind that differ, and that no new entry names.
 	differ := func(noun string, old, now map[string]any) {
 		all := maps.Clone(old)
 		maps.Copy(all, now)
@@ -119,6 +122,7 @@ func gainsAPIToken(old, now Account) bool {
 	})
 }
 
+// mapFields returns a map with the part of each value that is to be compared.
 func mapFields[T any](from map[string]T, part func(T) any) map[string]any {
 	parts := make(map[string]any, len(from))
 	for name, one := range from {

@@ -31,11 +31,11 @@ type Trips struct {
 
 // A trackedPackage is a package, with those of its keys that the caller asked for.
 type trackedPackage struct {
-	read time.Time // the package has no change that was reported after this time
+	read time.Time // how current its content is: it lacks the changes that were reported after this time
 	keys []string
 	to   map[string]Trip // by receiver
 
-	receipts map[string]Receipt
+	receipts map[string]Receipt // by receiver
 }
 
 // Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
@@ -96,8 +96,8 @@ func (s *State) Unanswered(p *Package, node string, now time.Time) bool {
 	return live
 }
 
-// To returns the transfer of a key to a node that lacks it or its certificates. For certificates, only packages that
-// contain the change at since count.
+// To returns the status of the transfer of a key to a node that lacks the key or its certificates. Packages whose content is older than
+// since do not count. For certificates, since is the time of their last change; for a missing key, it is zero.
 func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		if one, is := p.to[node]; is && !p.read.Before(since) {
@@ -107,7 +107,8 @@ func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	return trip
 }
 
-// Again returns the transfer of a key that was released or restored for a node. Packages before that do not count as failures.
+// Again is like To for a key that was released or restored for a node at the time released. A package in transit always counts. One that
+// has ended counts as a failure only if it ended after that time, and was not for an earlier copy of the key.
 func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		if one, is := p.to[node]; is && (one.Package != "" || (one.Last.After(released) && !t.servedEarlierCopy(p, node, fp))) {
@@ -175,6 +176,8 @@ func (t Trips) Waiting(lacks func(node, fp string) bool) map[string]int {
 // transferStatus reports whether a package is in transit to a node, or how its transfer ended.
 func (p *Package) transferStatus(node string, inv Inventory, now time.Time) (live bool, ended time.Time, reason string) {
 	if r, ok := p.Receipts[node]; ok {
+		// The node has taken the package, but has not reported its keys since. They stay in transit for a while, so that nobody sends them
+		// again.
 		if r.Time.After(inv.Reported) && now.Sub(r.Time) < reportGrace && r.Failed+r.Conflicts == 0 {
 			return true, time.Time{}, ""
 		}
@@ -212,6 +215,8 @@ func (s *State) checkTransfer(p *Package, m Meta) error {
 		for _, fp := range p.Keys {
 			h, has := inv.Keys[fp]
 			_, gone := inv.Gone[fp]
+			// The receiver lacks either the key, or changes to its copy. Names and certificates are compared by Held.Entry if the receiver
+			// reports one, and otherwise by Held.Behind.
 			lacks := true
 			trip := trips.To(node, fp, time.Time{})
 			if !h.Entry.IsZero() {

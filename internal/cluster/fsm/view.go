@@ -75,6 +75,7 @@ func (c *Views) For(s *State, a Actor) *State {
 func (s *State) hiding(labels []string) *State {
 	h := s.hiddenWith(labels)
 	v := *s
+	// The keys and the audit log are kept from access.Shown, and are filtered separately below.
 	v.Keys = nil
 	v.Audit = nil
 	v = access.Shown(h, v)
@@ -85,7 +86,7 @@ func (s *State) hiding(labels []string) *State {
 	return &v
 }
 
-// hiddenWith returns what belongs to some slots.
+// hiddenWith returns what a view without some slots must hide: the slots, and the objects that belong to them.
 func (s *State) hiddenWith(labels []string) access.Hidden {
 	h := access.Hidden{Labels: labels, Objects: map[string]bool{}}
 	for _, label := range labels {

@@ -29,6 +29,9 @@ func (s *State) shownEntries(all []Entry) []Entry {
 			visible[e.Slots] = slots
 		}
 
+		// slots now has the entry's visible slots, so slots != e.Slots means that the entry names a hidden one. An entry is unplaced if it
+		// names no slot, but is about keys, or about an object that belongs to a slot and that the view does not have. Its slot is then
+		// unknown, and may be hidden. failed is set for an act that has ended with an error in free text.
 		noun, name, _ := strings.Cut(e.Object, "/")
 		_, inSlot := creatingActs[noun]
 		unplaced := e.Slots == none && (e.Keys != none || (inSlot && noun != "approval" && !s.hasObject(noun, name)))
@@ -37,6 +40,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 		case noun == "slot" && h.Slot(name) && slots != none: // a key of a visible slot has signed there, or was restored there
 			e.Object = "slot/" + access.Concealed
 			e = s.withhold(e, slots, e.Related[:strings.Index(e.Related, "/")+1])
+		// Drop an entry about a hidden object, an unplaced entry, one about hidden slots only, and a request that names any hidden slot.
 		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
 		case slots != e.Slots, // the people of the visible slots must see what was done with them
@@ -52,7 +56,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 	return shown
 }
 
-// withhold returns an entry without its details, and with only the keys of some slots.
+// withhold returns an entry without its details, and with only the keys of the given slots. related replaces its Scope.Related.
 func (s *State) withhold(e Entry, slots List[string], related string) Entry {
 	keys := slices.DeleteFunc(e.Keys.Items(), func(fp string) bool { return !s.anyKnows(slots.Items(), fp) })
 	e.Detail = "the details are not shown, because they may name an isolated slot"

@@ -16,7 +16,8 @@ var creatingActs = map[string]string{
 // shownLegacyEntries returns the entries without a Scope that the view s shows.
 func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 	h := s.Hidden()
-	// Both maps are by object. hidden also has the IDs of acts.
+	// The first pass collects what the texts reveal. created has the objects whose slot is known from the entry that created them. hidden
+	// has the objects and the IDs of acts of which some entry mentions something hidden.
 	created := map[string]bool{}
 	hidden := map[string]bool{}
 	for i := range all {
@@ -46,6 +47,8 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 				e.Reason = ""
 				e.Values = ""
 			}
+		// The view does not have the object. Its entries are shown only if the log has its creation, and no entry mentions something
+		// hidden.
 		case inSlot && !s.hasObject(noun, name) && (hidden[e.Object] || !created[e.Object]):
 			continue
 		case hidden[e.ActID] || (hidden[e.Object] && (h.Mentions(e.Detail) || h.Mentions(e.Values))):
