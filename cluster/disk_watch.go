@@ -23,13 +23,14 @@ const (
 // A diskWatch knows whether the writes of Raft succeed.
 type diskWatch struct {
 	mu      sync.Mutex
-	running map[string]time.Time // by place
+	running map[string]time.Time // when each running write began, by the place that Config.Write names
 	failed  error                // of the last write to the log
 
-	probing sync.Mutex
+	probing sync.Mutex // held while mayLead tests the disk
 }
 
-// around returns a Config.Write that observes another. Snapshots are left out, because large ones are slow.
+// around wraps next, a Config.Write, so that d sees how long each write takes and whether it fails. Snapshots are left out, because large
+// ones are slow.
 func (d *diskWatch) around(next func(string, func() error) error) func(string, func() error) error {
 	d.running = map[string]time.Time{}
 	return func(place string, write func() error) error {
@@ -78,7 +79,8 @@ func (d *diskWatch) trouble() error {
 // DiskError returns why this node cannot write to its disk, or nil.
 func (c *Cluster) DiskError() error { return c.disk.trouble() }
 
-// mayLead is like DiskError, but tries the disk again. Without a leader, nothing else would show that it has recovered.
+// mayLead is like DiskError, but after a failed write it tests the disk with a temporary file. Without a leader nothing is written to the
+// log, so nothing else would show that the disk has recovered.
 func (c *Cluster) mayLead() error {
 	if err := c.disk.stalled(); err != nil {
 		return err

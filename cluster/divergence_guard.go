@@ -7,16 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A gatekeeper is a Transport that keeps messages from Raft which would harm this node. Histories can begin to differ while a connection
-// is open, so the comparison before it is not enough.
+// A gatekeeper is a Transport that filters the messages which Raft receives, and refuses those that would harm this node. Histories can
+// begin to differ while a connection is open, so comparing them before each connection (divergence.go) is not enough.
 type gatekeeper struct {
 	Transport
 	cluster *Cluster
 
-	passed        chan raft.RPC
-	answered      chan raft.RPC // a heartbeat that Raft has yet to see
+	passed        chan raft.RPC // the messages that Raft consumes
+	answered      chan raft.RPC // a heartbeat that the gatekeeper has answered, and that Raft has yet to see
 	closed        chan struct{}
-	begun, closes sync.Once
+	begun, closes sync.Once // start filter, and close closed
 }
 
 func (c *Cluster) guard(t Transport) *gatekeeper {
@@ -29,6 +29,7 @@ func (t *gatekeeper) Consumer() <-chan raft.RPC {
 	return t.passed
 }
 
+// filter passes on the messages that are not refused, and the answered heartbeats, until the transport is closed.
 func (t *gatekeeper) filter() {
 	for {
 		select {
@@ -59,9 +60,9 @@ func (t *gatekeeper) pass(rpc raft.RPC) {
 	}
 }
 
-// SetHeartbeatHandler implements raft.Transport. Raft's handler is not used, because it sets the term and the role beside the main loop:
-// a deposed leader would write an entry in its successor's term, and a new candidate could return to an earlier term. A follower still
-// answers its leader at once, so that a slow disk causes no election. The loop gets that heartbeat later.
+// SetHeartbeatHandler implements raft.Transport. Raft's handler is not used, because it sets the term and the role concurrently with Raft's
+// main loop: a deposed leader would write an entry in its successor's term, and a new candidate could return to an earlier term. A follower
+// still answers its leader at once, so that a slow disk causes no election. The main loop gets that heartbeat later.
 func (t *gatekeeper) SetHeartbeatHandler(func(raft.RPC)) {
 	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if t.refuses(rpc) {
@@ -70,6 +71,8 @@ func (t *gatekeeper) SetHeartbeatHandler(func(raft.RPC)) {
 
 		q, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		p := t.cluster.part.Load()
+		// Only a follower in the sender's term answers here. Any other heartbeat may change the term or the role, so the main loop handles
+		// it.
 		if !ok || p == nil || q.Term != p.raft.CurrentTerm() || p.raft.State() != raft.Follower {
 			t.pass(rpc)
 			return
@@ -100,7 +103,7 @@ func (t *gatekeeper) Close() error {
 	return t.Transport.Close()
 }
 
-// refuses reports whether it has answered a message with an error.
+// refuses reports whether a message must not reach Raft. If so, it has answered the message.
 func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 	c := t.cluster
 	message, ok := rpc.Command.(raft.WithRPCHeader)
@@ -115,7 +118,7 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 		if c.replacesApplied(q) {
 			c.setDiverged(from, true)
 		}
-	case *raft.TimeoutNowRequest:
+	case *raft.TimeoutNowRequest: // the leader hands over, but a node that cannot write must not lead
 		err = c.disk.trouble()
 	}
 
@@ -128,7 +131,8 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 	return err != nil || c.refuseVote(rpc)
 }
 
-// respondWithError gives entries a response besides the error, because Raft's pipeline in memory panics without one.
+// respondWithError answers a message with an error. An AppendEntriesRequest also gets an empty response, because the pipeline of Raft's
+// in-memory transport panics without one.
 func respondWithError(rpc raft.RPC, err error) {
 	if _, entries := rpc.Command.(*raft.AppendEntriesRequest); entries {
 		rpc.Respond(&raft.AppendEntriesResponse{}, err)
@@ -137,10 +141,10 @@ func respondWithError(rpc raft.RPC, err error) {
 	rpc.Respond(nil, err)
 }
 
-// replacesApplied reports whether a leader sends other entries than this node has applied. One of an earlier term may do that,
-// and Raft ignores it.
+// replacesApplied reports whether a leader sends other entries than this node has applied. A leader of an earlier term does not count: it
+// may well have other entries, and Raft ignores it.
 func (c *Cluster) replacesApplied(q *raft.AppendEntriesRequest) bool {
-	// before the term, which may grow meanwhile
+	// Read the applied index before the term. Otherwise it could include entries of a term that began after the check.
 	p := c.part.Load()
 	applied := c.applied()
 	if p == nil || q.Term < p.raft.CurrentTerm() {

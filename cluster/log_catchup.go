@@ -54,7 +54,7 @@ func (c *Cluster) sharedCommitted(ctx context.Context, p *part) uint64 {
 
 	number := q.begun.Add(1)
 	committed := c.leaderCommitted(ctx, p)
-	if ctx.Err() == nil { // others may have more time
+	if ctx.Err() == nil { // a query that this caller's context has cut short is no answer for the others
 		q.answered = number
 		q.committed = committed
 	}
@@ -68,6 +68,7 @@ func (c *Cluster) leaderCommitted(ctx context.Context, p *part) uint64 {
 		reign, cancel := c.reign(ctx, p, leader, 0)
 		committed, answered := c.askCommitted(reign, p, leader)
 		cancel()
+		// Ask again if the leader has answered without an index yet, or if another node leads by now.
 		if committed > 0 || (!answered && p.leader() == leader) || !c.pause(ctx, outcomeLook) {
 			return committed
 		}
@@ -85,8 +86,9 @@ func (c *Cluster) pause(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// includes reports whether the State includes all commands up to a log index. Raft counts an entry
-// as applied once it has handed it over, and State.Index counts only commands.
+// includes reports whether the State includes all commands up to a log index. Neither counter shows that alone: Raft counts an entry as
+// applied once it has handed it to the state machine, and State.Index counts only commands. So includes also checks that the log has no
+// command after State.Index, up to index.
 func (c *Cluster) includes(p *part, index uint64) bool {
 	if p.raft.AppliedIndex() < index {
 		return false

@@ -43,6 +43,7 @@ func Inspect(dir string) Inspection {
 	in.Log.Err = boltfile.Walk(in.Log.Path, log.add)
 	in.Rejoining = log.rejoining
 	readable := in.Log.Err == nil || errors.Is(in.Log.Err, boltfile.ErrHeader)
+	// The mark is the file with the index of an applied log entry (recover.go). It is needed only if the log has commands.
 	applied, err := readMark(in.Mark.Path)
 	if readable && log.commands {
 		in.Mark.Err = err
@@ -52,7 +53,8 @@ func Inspect(dir string) Inspection {
 	base, damaged := inspectSnapshots(snapshots)
 	gap := log.firstGap(base.Index)
 	for _, s := range damaged {
-		// The log replaces a snapshot if it leads up to the same entry.
+		// A damaged snapshot is not needed if a sound one is at least as new, or if the log leads without a gap up to the same entry. If
+		// the log cannot be read, no snapshot is reported as lost.
 		if s.at.Index <= base.Index || !readable || (gap == 0 && log.terms[s.at.Index] == s.at.Term) {
 			in.Spare = append(in.Spare, s.BadFile)
 		} else {
@@ -70,16 +72,17 @@ func Inspect(dir string) Inspection {
 	return in
 }
 
+// A logSummary holds what Inspect has learned from the records of the log's database.
 type logSummary struct {
 	terms     map[uint64]uint64 // by index
-	last      uint64
-	commands  bool
-	rejoining bool
+	last      uint64            // index of the last sound entry
+	commands  bool              // some entry is a command
+	rejoining bool              // see Cluster.Rejoining
 }
 
 // add checks a record of the log's database. It does not decode commands: one of a newer program is no damage.
 func (s *logSummary) add(bucket string, key, value []byte) error {
-	if bucket == "conf" {
+	if bucket == "conf" { // Raft's stable store: the terms, the last vote, and the values of sender
 		s.rejoining = s.rejoining || (bytes.Equal(key, sinceKey) && bytes.Equal(value, binary.BigEndian.AppendUint64(nil, notYet)))
 		if number := bytes.HasSuffix(key, []byte("Term")) || bytes.Equal(key, sinceKey); number && len(value) != 8 {
 			return fmt.Errorf("is damaged at %q", key)
@@ -120,6 +123,7 @@ func (s *logSummary) firstGap(index uint64) uint64 {
 	return 0
 }
 
+// readMark returns the index in the file of a mark. Unlike mark.read, it fails if the file is empty or damaged.
 func readMark(path string) (uint64, error) {
 	f, size, err := files.OpenRegular(path)
 	if err != nil {
@@ -143,7 +147,7 @@ type badSnapshot struct {
 
 // inspectSnapshots returns the position of the newest sound snapshot, and the damaged ones.
 func inspectSnapshots(dir string) (newest Reach, damaged []badSnapshot) {
-	entries, _ := os.ReadDir(dir) // snapshots that are needed leave a gap
+	entries, _ := os.ReadDir(dir) // if this fails and a snapshot is needed, Inspect finds a gap in the log
 	for _, e := range entries {
 		var at Reach
 		path := filepath.Join(dir, e.Name())
@@ -167,7 +171,8 @@ func inspectSnapshots(dir string) (newest Reach, damaged []badSnapshot) {
 	return newest, damaged
 }
 
-// checkSnapshotFiles reads what raft.FileSnapshotStore has written. That skips a snapshot silently if its description is damaged.
+// checkSnapshotFiles verifies the two files that raft.FileSnapshotStore has written for a snapshot. The store itself silently skips a
+// snapshot whose description is damaged.
 func checkSnapshotFiles(dir string, at Reach) BadFile {
 	var meta struct {
 		raft.SnapshotMeta

@@ -12,11 +12,12 @@ import (
 type runningLog struct {
 	raft.LogStore
 	c         *Cluster
-	ended     <-chan struct{} // with Raft
+	ended     <-chan struct{} // closed when Raft ends
 	truncated atomic.Bool     // Raft still counts the entries that it has deleted from the end
 }
 
-// DeleteRange notes a deletion at the end of the log. Other ones are compactions, which run beside Raft's main loop.
+// DeleteRange deletes entries, and notes if they were at the end of the log, where a leader replaces them. Any other deletion is a
+// compaction, which runs outside Raft's main loop.
 func (l *runningLog) DeleteRange(from, to uint64) error {
 	remove := func() error { return l.LogStore.DeleteRange(from, to) }
 	if last, err := l.LastIndex(); err != nil || to != last {
@@ -30,7 +31,8 @@ func (l *runningLog) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// StoreLogs waits until the disk takes the replacements of deleted entries. After an error, Raft would look for those until a restart.
+// StoreLogs stores entries. If they replace deleted ones, it retries until the disk takes them: after an error, Raft would keep looking for
+// the deleted entries until a restart.
 func (l *runningLog) StoreLogs(logs []*raft.Log) error {
 	if l.truncated.Swap(false) {
 		return retryWrite(l.c.log, l.ended, func() error { return l.LogStore.StoreLogs(logs) })
@@ -38,8 +40,9 @@ func (l *runningLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
-// GetLog also knows the term of the entry before the log, without which Raft refuses a leader that continues from there. Raft never
-// sends that entry, because it would need the one before.
+// GetLog reads an entry. For the last entry of a snapshot that has replaced the log (Cluster.logBase), it returns a placeholder with the
+// right term. Without that term, Raft refuses a leader that continues from there. Raft never sends the placeholder, because it would need
+// the entry before it.
 func (l *runningLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if base := l.c.logBase.Load(); errors.Is(err, raft.ErrLogNotFound) && base != nil && base.Index == index {
@@ -49,8 +52,8 @@ func (l *runningLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// dropReplacedLog deletes the log up to each snapshot that was not made from it. Raft keeps those entries, although they may never
-// have been committed. They would count as this node's history, and be sent to others.
+// dropReplacedLog deletes the log up to each snapshot that was not made from this log, such as one from the leader. Raft keeps those
+// entries, although they may never have been committed. They would count as this node's history, and be sent to others.
 func (c *Cluster) dropReplacedLog() error {
 	snapshots, err := c.snaps.List()
 	for _, s := range slices.Backward(snapshots) { // oldest first

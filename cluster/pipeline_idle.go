@@ -30,8 +30,8 @@ type progress struct {
 	stored atomic.Uint64 // the last entry that was written
 }
 
-// hold takes a message that the follower has had already. It returns when there is something new to send. Until then it repeats
-// the message at each beat to a voter, and once to any other node.
+// hold delays a message that tells the follower nothing new. It returns when there is something new to send, when the leader's term ends,
+// or after holdBeats. Until then it repeats the message at each beat to a voter, and only at the last beat to any other node.
 func (d *drained) hold(p *part, q *raft.AppendEntriesRequest) error {
 	c := d.cluster
 	voter := slices.Contains(p.named(raft.Voter), d.node)

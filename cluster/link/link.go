@@ -171,7 +171,7 @@ type conn struct {
 	net.Conn
 	peer   peer   // zero for a joining node, and for this node itself
 	own    string // KeyHash of the identity that this node showed for requests to another; under link.mu
-	spared bool   // by recheck; under link.mu
+	spared bool   // recheck has let it stay open once; under link.mu
 	link   *Link
 	after  func() // runs once, when the connection is closed
 	once   sync.Once
@@ -230,8 +230,9 @@ func (l *Link) Outdated(key string) (n int) {
 // expired. The link does so within a minute; call Recheck to do it immediately after removing a node.
 func (l *Link) Recheck() { l.recheck(false) }
 
-// recheck implements Recheck. With grace, it keeps a connection for this node's requests until the next call, and gives it
-// no new request. The other node may have replaced its key during a request, and cannot wait for that as it does for its own.
+// recheck implements Recheck. With grace, a failing connection that carries this node's requests stays open until the next call, and gets
+// no new request. The other node may have replaced its identity key during a request: it waits for its own requests to finish first, but
+// cannot wait for those of this node.
 func (l *Link) recheck(grace bool) {
 	spared := false
 	for _, c := range l.openConns() {
@@ -254,7 +255,7 @@ func (l *Link) recheck(grace bool) {
 	}
 }
 
-// spare reports whether a connection is for this node's requests and was not spared before.
+// spare marks a connection as spared, and reports whether it may stay open: it carries this node's requests, and was not spared before.
 func (l *Link) spare(c *conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -263,6 +264,7 @@ func (l *Link) spare(c *conn) bool {
 	return first
 }
 
+// checkPeer returns why the other side of an open connection is no longer acceptable, or nil.
 func (l *Link) checkPeer(p peer) error {
 	if time.Now().After(p.expires) {
 		return fmt.Errorf("its certificate expired at %s", p.expires.UTC().Format(time.RFC3339))

@@ -21,7 +21,8 @@ const (
 	watchFirstRetry = time.Millisecond
 )
 
-// Gone waits until it has reached node and node's process has ended. It fails only when ctx ends.
+// Gone returns once the process of node has ended. It keeps an idle connection to the node, and dials again when that breaks: a refused
+// connection to a node that was reached before shows that nothing listens there any more. It fails only when ctx ends.
 func (l *Link) Gone(ctx context.Context, node string) error {
 	reached := false
 	again := retry.Backoff{First: watchRetry, Most: watchRetry}
