@@ -2,6 +2,8 @@ package hsm
 
 import "strings"
 
+// An Ability is one line in the result of a token's self-test. Lines are identified by their names.
+
 // HoldCertificates is the name of the test that stores a certificate. Where it fails, the worker keeps certificates in files.
 const HoldCertificates = "store certificates"
 

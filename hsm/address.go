@@ -44,6 +44,8 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 	for _, t := range i.Tokens {
 		switch {
 		case !t.Initialized:
+		// The address is either the serial number with the label, or the serial number alone. In the second form, the label must still be the
+		// stored one, if that is known.
 		case Address(t.Number, t.Label) == address, address != "" && t.Number == address && (label == "" || t.Label == label):
 			found = append(found, t)
 		case address != "" && t.Number == address:
@@ -93,8 +95,8 @@ func (m *Module) label(address string) string {
 func (m *Module) address(tokens []TokenInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	shared := map[string]int{}
-	same := map[string]int{}
+	shared := map[string]int{} // number of tokens by serial number
+	same := map[string]int{}   // number of tokens by serial number and label
 	for _, t := range tokens {
 		if t.Initialized {
 			shared[t.Number]++
@@ -111,6 +113,8 @@ func (m *Module) address(tokens []TokenInfo) {
 		t.Twin = same[t.Serial] > 1
 		_, whole := m.known[t.Serial]
 		label, taken := m.known[t.Number]
+		// The serial number alone is the address if it was recorded for this label, or if it is not recorded and no other token has it. A
+		// token that is already known by the long form keeps that.
 		if t.Number != "" && !whole && ((taken && label == t.Label) || (!taken && shared[t.Number] == 1)) {
 			t.Serial = t.Number
 		}

@@ -11,26 +11,27 @@ import (
 	"time"
 )
 
-// Some modules read their objects once, and never show what other programs change later. So a second child is started from time
-// to time. If it sees other objects than the module's own child, that one is restarted. This file decides when; see catchup.go.
+// Some modules read their objects once, and never show what other programs change later. A module runs in a child process, so from time to
+// time a second child is started, which reads the objects anew. If the two children see different objects, the module's own child is
+// restarted. This file decides when to make such a comparison, and catchup.go makes it.
 
 const (
 	cachedPause        = 15 * time.Second // between comparisons, for a module that is known to cache
-	unknownPause       = 2 * time.Minute  // for a module that may
+	unknownPause       = 2 * time.Minute  // between comparisons, if it is not known whether the module caches
 	databasePause      = time.Second      // between checks of the modification time of a database
-	databaseQuiet      = 3 * time.Second  // since its last write: a child that starts locks it, and the writer would fail
-	databaseMaxPause   = 10 * time.Minute // without a write: tpm2-pkcs11 can also keep tokens elsewhere
+	databaseQuiet      = 3 * time.Second  // wait after a write to the database: a child that starts locks it, and the writer would fail
+	databaseMaxPause   = 10 * time.Minute // between comparisons while the database is not written to: tpm2-pkcs11 can also keep tokens elsewhere
 	comparePauseFactor = 20               // the pause is at least this many times the duration of a comparison
 	compareMaxPause    = 30 * time.Minute // the longest pause after failures
 )
 
 // cacheState holds the state of the comparisons with a library's cache.
 type cacheState struct {
-	wake        chan struct{}
+	wake        chan struct{}                // asks followCache for a comparison without the usual pause
 	source      atomic.Pointer[objectSource] // nil before the first child
-	shown       atomic.Bool                  // a restart has revealed objects
+	shown       atomic.Bool                  // a restart has revealed objects, which proves that the module caches
 	suspect     atomic.Bool                  // files suggest that the child overlooks objects, until a comparison succeeds
-	worked      atomic.Int64                 // when a call last ended that is not harmless, in Unix nanoseconds
+	worked      atomic.Int64                 // when a call last ended that is not among retryableOps, in Unix nanoseconds
 	staleReason atomic.Pointer[string]       // why the last comparison or restart failed
 	logins      sync.Mutex                   // keeps the second child from trying a code that is being changed, and from a card that is written to
 
@@ -39,7 +40,7 @@ type cacheState struct {
 
 // An objectSource describes the store from which a child has read its objects.
 type objectSource struct {
-	documented caching
+	documented caching   // what the profile says about the module
 	database   string    // empty if there is none, or it is not known
 	read       time.Time // the last write to it that the child has certainly read
 }
@@ -74,6 +75,7 @@ func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 	m.cache.staleReason.Store(nil) // a new child hides nothing
 }
 
+// caching returns whether the module caches its objects: by what a restart has shown, or else by its profile.
 func (m *Module) caching() caching {
 	switch s := m.cache.source.Load(); {
 	case m.cache.shown.Load():
@@ -103,25 +105,27 @@ const restartAdvice = "deactivate the slot and enter its authentication code aga
 // A comparison records what was compared, and when the next one may follow.
 type comparison struct {
 	source  *objectSource
-	open    []string  // tokens
-	written time.Time // of the database; zero without one, and after a failure
+	open    []string  // addresses of the tokens that were open
+	written time.Time // when the database was last written to; zero without a database, and after a failure
 	ended   time.Time
-	rest    time.Duration
+	rest    time.Duration // the least pause before the next comparison, unless one is asked for
 	failed  bool
 }
 
-// due reports whether next should follow c now.
+// due reports whether the comparison next should be made now, given that c was the last one. asked waives the pauses, but not the wait for a
+// database that is being written to.
 func (c comparison) due(next comparison, s *objectSource, kind caching, asked bool) bool {
 	since := time.Since(c.ended)
 	switch {
 	case kind == neverCaches, kind == cachesOnCard, len(next.open) == 0:
 		return false
-	case next.written.IsZero() && kind == mayCache:
+	case next.written.IsZero() && kind == mayCache: // without a database, only the clock decides
 		return asked || since >= max(c.rest, unknownPause)
 	case next.written.IsZero():
 		return asked || since >= max(c.rest, cachedPause)
 	case time.Since(next.written).Abs() < databaseQuiet:
 		return false
+	// Nothing is new: the child has read the last write, or the last comparison has covered it for the same tokens.
 	case next.written.Equal(s.read), next.written.Equal(c.written) && slices.Equal(next.open, c.open):
 		return asked || since >= max(c.rest, databaseMaxPause)
 	}
@@ -221,7 +225,8 @@ func (m *Module) followCards(ctx context.Context) error {
 	return nil
 }
 
-// recordStale records a failure for Unnoticed, if the module is known to hide objects. Others may just allow no second process.
+// recordStale records the result of a comparison or restart for Unnoticed. A failure counts only if hides says that the module is known to
+// hide objects: other modules may fail merely because they allow no second process.
 func (m *Module) recordStale(err error, hides bool) {
 	if err == nil || !hides {
 		m.cache.staleReason.Store(nil)

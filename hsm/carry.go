@@ -13,6 +13,9 @@ import (
 	"fmt"
 )
 
+// This file wraps a private key from a file in software, so that a token can import it like a key that another token has exported. The
+// receiver is the token's transport key: the key pair for which other parties wrap what they send to that token.
+
 // A Carried key was read from a file and wrapped in software for the transport key of one token. Only that token can open it.
 type Carried struct {
 	Ephemeral  []byte `json:"ephemeral"`   // the sender's ephemeral public key, as an uncompressed P-521 point; empty for an RSA transport key
@@ -20,7 +23,9 @@ type Carried struct {
 	Blob       []byte `json:"blob"`        // the private key in PKCS #8, wrapped as in RFC 5649
 }
 
-// CarriedContext binds a carried key to its token and to its public key.
+// CarriedContext returns the input of the key derivation in Scheme. It binds the wrapped key to the receiver's transport key, the sender's
+// ephemeral key and the public half of the carried key: if any of them is changed, the token derives another key, and cannot unwrap. SchemeRSA
+// does not use the context; see Carry.
 func CarriedContext(transport, ephemeral, public []byte) []byte {
 	h := sha256.New()
 	h.Write([]byte("keyferry-carried-key\x00"))
@@ -31,14 +36,18 @@ func CarriedContext(transport, ephemeral, public []byte) []byte {
 	return h.Sum(nil)
 }
 
-// Carry wraps a private key (PKCS #8, DER) for a transport key of Scheme or SchemeRSA, as an export does inside a token.
+// Carry wraps a private key (PKCS #8, DER) for a transport key, as an export does inside a token. public is the public half of that private
+// key. The form of transport selects the scheme: a P-521 point for Scheme, an RSA SubjectPublicKeyInfo for SchemeRSA.
+//
+// Only Scheme binds the result to public. RSA-OAEP could bind it only through its label, and the label stays empty because some HSMs accept
+// no other. In both schemes, the importing token verifies the unwrapped key against the public key that it is given.
 func Carry(transport, private, public []byte) (Carried, error) {
 	key := make([]byte, 32)
 	defer clear(key)
 	rand.Read(key)
-	parsed, _ := x509.ParsePKIXPublicKey(transport) // the point of Scheme does not parse
+	parsed, _ := x509.ParsePKIXPublicKey(transport) // fails for a P-521 point, which is handled below
 	if to, is := parsed.(*rsa.PublicKey); is {
-		wrapped, err := rsa.EncryptOAEP(sha256.New(), rand.Reader, to, key, nil)
+		wrapped, err := rsa.EncryptOAEP(sha256.New(), rand.Reader, to, key, nil) // no label, so public is not used
 		return Carried{Ephemeral: []byte{}, PackageKey: wrapped, Blob: WrapKWP(key, private)}, err
 	}
 

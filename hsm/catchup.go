@@ -10,8 +10,11 @@ import (
 	"time"
 )
 
+// This file compares the objects that a module's own child shows with those that a newly started child shows, and restarts the former if it is
+// out of date. cached.go explains why, and decides when.
+
 const (
-	compareQuiet = 2 * time.Second // without work that a restart would interrupt
+	compareQuiet = 2 * time.Second // a restart waits this long after the last call that is not among retryableOps
 	compareDrain = time.Second     // how long new calls wait for running ones before the restart is postponed
 )
 
@@ -50,14 +53,16 @@ func (s objectSet) add(serial string, digests []byte) {
 	}
 }
 
+// openTokens returns the addresses of the tokens whose codes are held, except those that are known to have lost their login.
 func (m *Module) openTokens() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.held)), func(serial string) bool { return m.shut[serial].why != nil })
 }
 
-// catchUp restarts the child if it does not show what a new one does. Without login only public objects are compared, and no code
-// is used unless the child lacks some.
+// catchUp restarts the module's child if it does not show the objects that a new child shows on the open tokens. If login is false, only
+// public objects are compared, and no authentication code is used unless the module's child lacks some of them. differs is true if a
+// difference was found and an error has prevented the restart.
 func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differs bool, err error) {
 	current, err := m.contentsInNewChild(ctx, open, login)
 	if err != nil {
@@ -72,12 +77,15 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 		maps.Copy(hidden, stale)
 	}
 
+	// A difference that has outlasted a restart is ignored for as long as it remains, because another restart would not end it.
 	m.cache.persistentDiff = m.cache.persistentDiff.common(hidden)
 	if hidden = hidden.without(m.cache.persistentDiff); len(hidden) == 0 {
 		return false, nil
 	}
 
-	if !login { // another program may have deleted them in between, and all tokens have to open again
+	// Before the restart, look again with a login. Another program may have deleted the hidden objects meanwhile, and it must be certain that
+	// all tokens can be opened again.
+	if !login { // only public objects were compared so far
 		if current, err = m.contentsInNewChild(ctx, open, true); err != nil {
 			return true, err
 		}
@@ -106,6 +114,7 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	return false, nil
 }
 
+// contentsInNewChild lists the objects of the open tokens in a temporary second child. Without login, it sees only public ones.
 func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bool) (objectSet, error) {
 	for _, serial := range open {
 		if err := m.refusal(serial); err != nil && login {
@@ -147,7 +156,8 @@ func (m *Module) contentsInNewChild(ctx context.Context, open []string, login bo
 	return objects, nil
 }
 
-// compare returns the current objects that the module's own child does not show, and the others that it shows.
+// compare compares the module's own child with current, the objects that a new child has shown. hidden are those that the module's child
+// lacks, and stale those that only the module's child shows.
 func (m *Module) compare(ctx context.Context, open []string, current objectSet) (hidden, stale objectSet, err error) {
 	listed := objectSet{}
 	for _, serial := range open {
@@ -160,8 +170,8 @@ func (m *Module) compare(ctx context.Context, open []string, current objectSet) 
 	return current.without(listed), listed.without(current), nil
 }
 
-// loginInNewChild opens a token in a second child with the code that is held. If another program has changed that, the token stays open
-// in the module's own child, and the code is never tried again.
+// loginInNewChild opens a token in a second child with the authentication code that is held for it. If another program has changed the code,
+// the token stays open in the module's own child, and the held code is never tried again.
 func (m *Module) loginInNewChild(ctx context.Context, second *lease, serial string) error {
 	m.cache.logins.Lock()
 	defer m.cache.logins.Unlock()
@@ -219,6 +229,7 @@ func (m *Module) restartIfIdle(ctx context.Context) error {
 
 	m.draining = true
 	m.mu.Unlock()
+	// While draining is set, new calls wait. Give the running ones a moment to end.
 	for patience := time.After(compareDrain); ; {
 		m.mu.Lock()
 		busy := m.busy

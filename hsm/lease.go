@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// A lease keeps the child from being restarted on purpose while it is used.
+// A lease is the right to call one child process of a module. While a counted lease is out, the child is not restarted on purpose.
 type lease struct {
 	m    *Module
 	p    *process
-	free bool // not counted
-	job  bool // it lasts for several calls
+	free bool // not counted: it is for a child that is still starting, or for a temporary second child
+	job  bool // it is for a session that lasts for several calls; see enterJob
 	once sync.Once
 }
 
 // enter waits for a running child. It fails at once when the module is known not to start.
 func (m *Module) enter(ctx context.Context) (*lease, error) { return m.await(ctx, false) }
 
-// enterJob is enter for a session that lasts for several calls. Its holder may need the module for other calls before it leaves,
-// as to sign a package. So a restart keeps nobody out until all jobs have ended.
+// enterJob is enter for a job: a session that lasts for several calls, such as an export. Before it ends, a job may need further leases, for
+// example to sign a package. So a pending restart blocks new leases only once all jobs have ended.
 func (m *Module) enterJob(ctx context.Context) (*lease, error) { return m.await(ctx, true) }
 
 func (m *Module) await(ctx context.Context, job bool) (*lease, error) {
@@ -49,6 +49,7 @@ func (m *Module) await(ctx context.Context, job bool) (*lease, error) {
 	}
 }
 
+// leave gives the lease back. It may be called more than once.
 func (l *lease) leave() {
 	if l.free {
 		return
@@ -64,7 +65,7 @@ func (l *lease) count(n int) {
 	}
 }
 
-// again is a second lease of the same child, also when that is about to be restarted.
+// again returns a second lease of the same child, for a job. It does not wait, even if a restart of the child is pending.
 func (l *lease) again() *lease {
 	second := &lease{m: l.m, p: l.p, job: true}
 	l.m.update(func() { second.count(1) })
@@ -103,6 +104,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 		if l.p.overlooks && writes[op] {
 			signal(l.m.wrote)
 		}
+		// These errors suggest that a token has lost its login, so the module checks whether all tokens are open that should be.
 		if c := CodeOf(err); !l.free && op != OpInfo && (c == NotLoggedIn || c == NoToken || l.m.mayBeDisconnected(err)) {
 			signal(l.m.doubts)
 		}

@@ -7,6 +7,10 @@ import (
 	"slices"
 )
 
+// The backup key must open only for enough of its holders together, without its private half ever leaving an HSM in plaintext. A lock achieves
+// that without secret-sharing arithmetic: each share is an AES key, and for each combination of shares that suffices, a box holds the backup
+// key encrypted under all of them. It has nothing to do with a mutex or a locked PIN.
+
 // A Lock protects the backup key: the P-521 pair for which the keys in backups are wrapped. Its private half is created and
 // opened only inside HSMs, and is stored here in boxes, each of which needs certain shares. A Lock holds no secret, so it may
 // be stored and shown.

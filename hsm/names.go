@@ -67,5 +67,6 @@ func (t *Token) Unread() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, kept := m.held[t.Serial] // otherwise its listing is not kept either
+	// The upper half of a generation is the epoch of the child that made the listing, and each restart begins a new epoch.
 	return kept && m.listings[t.Serial].Generation>>32 != m.epoch
 }

@@ -283,6 +283,7 @@ func (p *Probe) addFunctionFinding(add func(string, string, ...string), what, ot
 	add(what, answer, why)
 }
 
+// lacks returns a sentence that names those of the functions that the module does not have, or "" if it has all.
 func (p *Probe) lacks(functions ...string) string {
 	missing := slices.DeleteFunc(functions, func(f string) bool { return !slices.Contains(p.Missing, f) })
 	if len(missing) == 0 {

@@ -33,8 +33,8 @@ func (c *conn) progressed() time.Time {
 	return c.progress
 }
 
-// deadline closes the connection once limit has passed without progress. That also ends a write to a frozen child. stop reports
-// whether it came first.
+// deadline closes the connection once limit has passed without a report of progress. Closing also ends a write to a frozen child. Progress
+// does not extend the limit of frequent operations. stop cancels the deadline, and reports whether it did so in time.
 func (c *conn) deadline(op string, limit time.Duration) (stop func() bool) {
 	var over atomic.Bool
 	timer := time.AfterFunc(limit, func() {

@@ -60,7 +60,8 @@ func ownRow(i Info) (Profile, bool) {
 	return rowOf(texts...)
 }
 
-// profileBehind returns the profile of a token that is shown by a module of another maker.
+// profileBehind returns the profile of a token that is shown by a module of another maker. It removes the facts that hold only for the maker's
+// own module.
 func profileBehind(module Info, t TokenInfo) Profile {
 	p, _ := rowOf(t.Manufacturer, t.Model)
 	if p.Terse { // its adapter reads the handles of the maker's module
@@ -70,7 +71,7 @@ func profileBehind(module Info, t TokenInfo) Profile {
 	p.Networked = false
 
 	if module.Manufacturer != p11Kit && !p.Software { // the module drives the device itself
-		p.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // that one is about the device
+		p.Quirks = Quirks{NoOwnKeys: p.NoOwnKeys} // NoOwnKeys is about the device, and the other quirks are about the maker's module
 		return p
 	}
 	p.OneToken = ""                // it would hide the other tokens

@@ -55,8 +55,8 @@ func handOn(ctx context.Context, from *lease, session uint64, e Envelope) (*Expo
 	return &Export{r.Ephemeral, l, r.Session}, nil
 }
 
-// Bond wraps 32 bytes of context under the package key, by RFC 5649. RSA-OAEP binds a package key to nothing, since some HSMs accept
-// no label. A bond does, because only a token with the package key can compute it.
+// Bond wraps 32 bytes of context under the package key, by RFC 5649. The result ties the package key to that context, because only a token
+// with the package key can compute it. RSA-OAEP cannot do so itself, since some HSMs accept no OAEP label.
 func (e *Export) Bond(ctx context.Context, context []byte) ([]byte, error) {
 	r, err := call[BytesReply](ctx, e.lease, OpBond, BondArgs{e.session, context}, keyDeadline)
 	return r.Bytes, err

@@ -7,9 +7,11 @@ import (
 	"time"
 )
 
+// yieldInterval is how often a running self-test checks whether a restart of the module waits for it.
 const yieldInterval = time.Second
 
-// selfTest gives way to each restart and begins again: it can take minutes, and an activation must not fail for that.
+// selfTest runs the self-test of the token. The test can take minutes, and an activation that needs a restart of the module must not fail
+// because of it. So the test stops for each restart, and begins again. It also begins again after one crash of the child.
 func (t *Token) selfTest(ctx context.Context) (SelfTestReply, error) {
 	crashed := false
 	for began := time.Now(); time.Since(began) < selfDeadline; {
@@ -23,6 +25,7 @@ func (t *Token) selfTest(ctx context.Context) (SelfTestReply, error) {
 	return SelfTestReply{}, &Error{Code: Timeout, Object: t.name(), Detail: "its self-test was interrupted by restarts of the module"}
 }
 
+// selfTestUntilRestart runs the self-test once. yielded reports that it was stopped to let the module restart.
 func (t *Token) selfTestUntilRestart(ctx context.Context) (r SelfTestReply, yielded bool, err error) {
 	m := t.module
 	l, err := m.enter(ctx)

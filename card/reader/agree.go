@@ -70,7 +70,7 @@ type exchanger struct {
 	private pkcs11.ObjectHandle
 	public  *ecdh.PublicKey
 	pin     []byte
-	next    func()
+	next    func() // is called before each key agreement
 }
 
 // Software reports whether the card is a file.

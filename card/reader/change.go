@@ -71,6 +71,7 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	return made[i], r.Use(c, made[i], pin, testAgreement)
 }
 
+// testAgreement checks that the card has the private half of its public key: both sides of a key agreement must get the same secret.
 func testAgreement(key ecdh.KeyExchanger) error {
 	fresh, err := key.Curve().GenerateKey(rand.Reader)
 	if err != nil {

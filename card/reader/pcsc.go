@@ -69,7 +69,8 @@ type pcsc struct {
 	readers []string
 }
 
-// withPCSC calls f if the process has pcsc-lite: a library for software cards does not load it. With load, it is loaded if it is installed.
+// withPCSC calls f with a connection to pcscd. If load is 0, it does so only if pcsc-lite is already in the process, which is not so with a
+// library for software cards. Otherwise it loads pcsc-lite. Without pcsc-lite, it does nothing and returns nil.
 func withPCSC(load C.int, f func(pcsc)) error {
 	p := pcsc{lib: C.pcsc_open(load)}
 	if p.lib == nil {

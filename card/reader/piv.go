@@ -9,10 +9,13 @@ import (
 	"github.com/keyferry/keyferry/card"
 )
 
+// This file has what is special about PIV cards, such as YubiKeys. They keep keys in fixed slots, of which 9d is the one for key agreement.
+// What PKCS#11 does not report, such as the PIN policy of a key, is read with commands that go directly to the card.
+
 // openSCPIV is the manufacturer that OpenSC reports for PIV cards.
 const openSCPIV = "piv_II"
 
-// pivAdvice warns first, because ykman replaces a key without asking.
+// pivAdvice says how to create a suitable key. It begins with a warning, because ykman replaces an existing key without asking.
 const pivAdvice = `A PIV card needs an EC key in slot 9d, with a certificate (see docs/guides/smart-cards.md). ` +
 	`Check with "ykman piv info" that a YubiKey has no key there, ` +
 	`because it would be replaced. Then run "ykman piv keys generate --algorithm ECCP384 9d public.pem" and ` +
@@ -28,6 +31,7 @@ func (c Card) NoKeyAdvice() string {
 	return `create one with "keyferry card prepare"`
 }
 
+// wrongSlot returns the error for a key that is in a PIV slot in which it may not be used for key agreement.
 func (c Card) wrongSlot() error {
 	return Errorf(Unfit, "the key of card %s may not agree on secrets. %s", c.Name(), pivAdvice)
 }
@@ -35,6 +39,7 @@ func (c Card) wrongSlot() error {
 // Check returns why a key cannot protect shares, as far as that is known without the PIN.
 func (c Card) Check(k Key) error {
 	switch {
+	// OpenSC refuses key agreement with a PIV key that lacks CKA_DERIVE. With other libraries, a key without it may still work.
 	case c.OnlyMarked && !k.Derives:
 		return c.wrongSlot()
 	case k.NoPIN:
@@ -44,7 +49,8 @@ func (c Card) Check(k Key) error {
 	return nil
 }
 
-// CheckFor is Check for a request that registers a new card. A card that has shares must still give them.
+// CheckFor applies Check only if the request registers a new card. A card that is already in use is exempt, also when it is handed over to
+// another person: it may protect shares, and must be able to give them even if its key would be refused today.
 func (c Card) CheckFor(k Key, asked card.Asked) error {
 	if asked.Do != card.Register || asked.HandsOver() {
 		return nil
@@ -55,7 +61,7 @@ func (c Card) CheckFor(k Key, asked card.Asked) error {
 // Status words of ISO 7816-4.
 const (
 	statusOK           = 0x9000
-	statusTriesLeft    = 0x63c0 // with their number
+	statusTriesLeft    = 0x63c0 // the last four bits are the number of tries left
 	statusNotSupported = 0x6d00
 )
 
@@ -70,8 +76,8 @@ func (c Card) countTries() (n int) {
 	return n
 }
 
-// readPolicies asks a YubiKey what its keys need, which libraries do not report. GET METADATA came with firmware 5.3; other cards
-// refuse it, and their keys stay as they are.
+// readPolicies sets NoPIN and Touch in c.Keys, which PKCS#11 libraries do not report. It uses Yubico's command GET METADATA, which came with
+// firmware 5.3. Other cards refuse the command, and their keys stay as they are.
 func (c Card) readPolicies() {
 	const tagPolicy, tagPublic, never = 0x02, 0x04, 1
 	slots := []byte{0x9d, 0x9a, 0x9c, 0x9e}
@@ -80,14 +86,17 @@ func (c Card) readPolicies() {
 	}
 
 	c.talk(func(send sender) {
+		// A Key does not say which PIV slot it is in. So each slot is asked in turn, and matched to a key by its public point. open counts the
+		// keys that have not been matched yet.
 		for i, open := 0, len(c.Keys); i < len(slots) && open > 0; i++ {
-			data, status := send(0x00, 0xf7, 0x00, slots[i], 0x00)
+			data, status := send(0x00, 0xf7, 0x00, slots[i], 0x00) // GET METADATA
 			if status == 0 || status == statusNotSupported {
 				return
 			}
 			policy := field(data, tagPolicy)
 			public := field(data, tagPublic)
 			at := slices.IndexFunc(c.Keys, func(k Key) bool { return bytes.HasSuffix(public, k.Point) })
+			// The policy has two bytes: one for the PIN, and one for touch.
 			if status == statusOK && at >= 0 && len(policy) == 2 {
 				c.Keys[at].NoPIN = policy[0] == never
 				c.Keys[at].Touch = policy[1] > never
@@ -97,7 +106,7 @@ func (c Card) readPolicies() {
 	})
 }
 
-// readYubiKeySerial returns "" for other cards. Yubico's library identifies tokens by this number.
+// readYubiKeySerial returns the serial number of a YubiKey, or "" for other cards. Yubico's library identifies tokens by it.
 func (c Card) readYubiKeySerial() (serial string) {
 	c.talk(func(send sender) {
 		send(0x00, 0xa4, 0x04, 0x00, 5, 0xa0, 0x00, 0x00, 0x03, 0x08, 0x00) // selects PIV, in case the card was reset
@@ -108,7 +117,8 @@ func (c Card) readYubiKeySerial() (serial string) {
 	return serial
 }
 
-// field finds a value among those with one byte each for tag and length, which is enough for EC keys.
+// field returns the value with a tag in a list of tag-length-value items, or nil. Tags and lengths must have one byte each, which is enough
+// for EC keys.
 func field(data []byte, tag byte) []byte {
 	for len(data) >= 2 && len(data) >= 2+int(data[1]) {
 		end := 2 + int(data[1])

@@ -328,7 +328,8 @@ func (r *Reader) explain(c Card, err error) error {
 	return err
 }
 
-// mayTry checks the current state of the card, which may have been replaced or given another PIN. The session ends with the card.
+// mayTry returns why the PINs must not be tried on the card, or nil. It reads the card again, which may have been replaced or given another
+// PIN since it was listed. A later replacement ends the session s, so the result holds for that session.
 func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	var now Card
 	var err error

@@ -111,7 +111,8 @@ func keyOf(s *fsm.State, k reader.Card, asked *card.Asked) (custody.Card, error)
 	return custody.KnownCard(s, key.Point), nil
 }
 
-// mayUse returns why an actor may not enter the PIN of a card, or nil. The request is the actor's own, and was authorized when it was made.
+// mayUse returns why an actor may not enter the PIN of a card, or nil. asked is the actor's own request, which was authorized when it was
+// made. It is nil for a change of the PIN.
 func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *card.Asked) error {
 	may := func(p fsm.Permission) bool {
 		return fsm.Authorize(s, actor, c.h.Name(), p, fsm.AnySlot) == nil
@@ -123,7 +124,7 @@ func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *car
 		return acts.Refuse("it is not a card that this request is for")
 	case asked != nil && asked.Names(k.Point):
 		return nil
-	case asked != nil && asked.Custodian != "":
+	case asked != nil && asked.Custodian != "": // a new card is being registered for a custodian
 		if k.Holder != "" && k.Custodian == "" && !officer {
 			return acts.Refuse("it is registered for backups, and may be somebody else's: if it is yours, use a reader at your desk")
 		}

@@ -45,6 +45,7 @@ func Connected(cfg Config) ([]string, error) {
 	return found.Readers, err
 }
 
+// operate runs a task that needs PINs in a new worker. It sends them only after the worker has found the card.
 func (cfg Config) operate(o workerRequest, pin, next []byte) (string, error) {
 	p, err := cfg.start(o)
 	if err != nil {
