@@ -24,7 +24,8 @@ const (
 	altSignature OID = "2.5.29.74"
 )
 
-// Successor returns an unsigned copy of the certificate, without the extensions that only its own signed bytes satisfy.
+// Successor returns an unsigned copy of the certificate, as the basis of a renewal. It leaves out the extensions that are valid only for the
+// exact bytes that were signed, such as certificate timestamps.
 func (c *Certificate) Successor() *Certificate {
 	next := *c
 	next.Raw = nil
@@ -149,8 +150,8 @@ func pssSigning(hash crypto.Hash) signingMethod {
 	return signingMethod{pubkey.RSA, algorithmID(keyPSS, parameters), &rsa.PSSOptions{Hash: hash, SaltLength: rsa.PSSSaltLengthEqualsHash}}
 }
 
-// ChooseAlgorithm returns the algorithm with which a key signs: like an earlier one if that is still secure, and otherwise
-// the usual one for the key.
+// ChooseAlgorithm returns the AlgorithmIdentifier with which a key signs. earlier is that of a previous signature, or nil. It is kept if it is
+// still secure and fits the key. Otherwise the result is the usual algorithm for the key.
 func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 	key, err := pubkey.OfInfo(publicKey)
 	if err != nil {

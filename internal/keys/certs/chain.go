@@ -97,11 +97,12 @@ func ChainOf(c *Certificate, preferred, others []*Certificate, now time.Time) Ch
 	return s.best
 }
 
+// A search is a depth-first search for the best chain above one certificate.
 type search struct {
 	now       time.Time
 	preferred []*Certificate
 	bySubject map[string][]*Certificate
-	checked   map[[2]*Certificate]error
+	checked   map[[2]*Certificate]error // the results of CheckIssuer, by certificate and issuer
 	steps     int
 	best      Chain
 }
@@ -139,7 +140,7 @@ func (s *search) extend(path []*Certificate) (done bool) {
 			if s.extend(append(slices.Clip(path), issuer)) {
 				return true
 			}
-		} else if chain.Reason == nil || (chain.Reason == ErrBadSignature && err != ErrBadSignature) { // which may be another CA of that name
+		} else if chain.Reason == nil || (chain.Reason == ErrBadSignature && err != ErrBadSignature) { // a bad signature may just mean another CA of that name
 			chain.Rejected = issuer
 			chain.Reason = err
 		}

@@ -124,7 +124,8 @@ func (list Extensions) Has(id OID) bool {
 	return ok
 }
 
-// With returns the list with an extension's value. One that it replaces keeps its place and whether it is critical.
+// With returns a copy of the list that contains e. If the list already has an extension with the ID of e, only the value is replaced: the
+// extension keeps its position and its Critical flag, and e.Critical is ignored. Otherwise e is appended.
 func (list Extensions) With(e Extension) Extensions {
 	list = slices.Clone(list)
 	if at := slices.IndexFunc(list, func(o Extension) bool { return o.ID == e.ID }); at >= 0 {
@@ -139,7 +140,7 @@ func (list Extensions) Without(ids ...OID) Extensions {
 	return slices.DeleteFunc(slices.Clone(list), func(e Extension) bool { return slices.Contains(ids, e.ID) })
 }
 
-// inside returns the contents of an extension's value, and nothing if it is absent.
+// inside returns the value of an extension without its outer tag and length. The result is empty if the extension is absent.
 func (list Extensions) inside(id OID) cryptobyte.String {
 	e, _ := list.Get(id)
 	return contents(e.Value)
@@ -180,7 +181,7 @@ func (list Extensions) Authority() (a Authority) {
 	return a
 }
 
-// Matches reports whether a certificate can be the one that a refers to.
+// Matches reports whether c can be the issuer's certificate that a refers to. A part that is absent is not compared.
 func (a Authority) Matches(c *Certificate) bool {
 	id := c.Extensions.KeyID()
 	return (len(a.KeyID) == 0 || len(id) == 0 || bytes.Equal(a.KeyID, id)) &&
@@ -211,7 +212,7 @@ func encodeInteger(n *big.Int) []byte {
 // A KeyUsage is a set of the bits in RFC 5280, section 4.2.1.3.
 type KeyUsage uint16
 
-// The bits that profiles set.
+// The key usages that Keyferry sets in certificates or checks. Bit n of a KeyUsage is bit n of the BIT STRING in RFC 5280.
 const (
 	DigitalSignature KeyUsage = 1 << 0
 	CertSign         KeyUsage = 1 << 5
@@ -221,13 +222,14 @@ const (
 // KeyUsage returns the key usage, and whether the certificate limits it.
 func (list Extensions) KeyUsage() (u KeyUsage, limited bool) {
 	in := list.inside(KeyUsages)
+	// The first byte of a BIT STRING counts its unused bits. The next two hold the usages, with bit 0 as the most significant.
 	for i := 1; i < min(len(in), 3); i++ { // after the number of unused bits
 		u |= KeyUsage(bits.Reverse8(in[i])) << (8 * (i - 1))
 	}
 	return u, list.Has(KeyUsages)
 }
 
-// Extension encodes a key usage of the first eight bits.
+// Extension encodes the key usage as a critical extension. Only bits 0 to 7 are encoded, so decipherOnly is left out.
 func (u KeyUsage) Extension() Extension {
 	b := bits.Reverse8(uint8(u))
 	return Extension{KeyUsages, true, encode(asn1.BIT_STRING, []byte{byte(bits.TrailingZeros8(b)), b})}

@@ -23,8 +23,8 @@ func IsBinary(b []byte) bool {
 	return len(b) > 4 && b[0] == berSequence && ((b[1] >= 0x80 && b[1] <= 0x88) || b[2] == integer || (b[2] == berSequence && b[4] == oid))
 }
 
-// Sections splits a file that may have been concatenated from others into binary values and texts. It fails if a reader of those would
-// overlook an object. The sections share the memory of file, and there is at least one.
+// Sections splits a file, which may be a concatenation of several, into binary values and texts. It fails if parsing those sections would
+// overlook an object in the file. The sections share the memory of file, and there is at least one.
 func Sections(file []byte) (sections [][]byte, err error) {
 	const smallestObject = 40
 	for rest := file; ; {

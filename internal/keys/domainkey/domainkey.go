@@ -127,7 +127,8 @@ func (v Voucher) Check(domain string, lock, wrapped, vouch []byte) error {
 	return nil
 }
 
-// Link encrypts the voucher of the spare code with a digest. So v confirms that code, and can confirm a new domain in its name.
+// Link encrypts the voucher of a spare code under v, bound to the digest of that code. The link lets the recovery code confirm that the spare
+// code is genuine, and confirm a new domain in the spare code's name.
 func (v Voucher) Link(spare Voucher, digest string) ([]byte, error) {
 	aead, err := v.linkCipher()
 	if err != nil {

@@ -20,12 +20,12 @@ import (
 type ceremony struct {
 	*Domains
 	actor   fsm.Actor
-	slot    fsm.Slot     // as it was when the ceremony began
-	backup  fsm.Backup   // likewise, so that the lock that was verified is the one that is used
-	officer []byte       // the SO PIN
-	mark    bool         // there is none: a person marks the key afterwards
-	opening *hsm.Opening // the backup key; nil where none was opened
-	voucher domainkey.Voucher
+	slot    fsm.Slot          // as it was when the ceremony began
+	backup  fsm.Backup        // also as it was then, so that the lock that was verified is the one that is used
+	officer []byte            // the SO PIN
+	mark    bool              // no SO PIN is used: a person marks the key as trusted afterwards, with the HSM's tool
+	opening *hsm.Opening      // the backup key; nil where none was opened
+	voucher domainkey.Voucher // confirms seals in the name of the current recovery code; nil unless that was entered
 
 	spare        []byte            // the spare code as it was entered, if it was
 	spareVoucher domainkey.Voucher // nil unless the spare code is known to be genuine
@@ -33,7 +33,8 @@ type ceremony struct {
 
 func (c ceremony) clear() { clear(c.officer); clear(c.spare) }
 
-// opened returns the seal that a relocking opens, and the form of an SO PIN that belongs to it.
+// opened returns the seal that a relocking opens: that of the spare code if one was entered, and otherwise the ordinary one. The function
+// returns the copy of a stored SO PIN that is wrapped for the same lock.
 func (c ceremony) opened() (fsm.SealedDomain, func(fsm.Officer) fsm.Officer) {
 	sealed := c.slot.Domain.Sealed
 	if len(c.spare) > 0 {
@@ -50,6 +51,7 @@ func currentLock(b fsm.Backup) (hsm.Lock, error) {
 	return backups.ReadLock(b.KeyLock())
 }
 
+// sealedFor begins a seal for the current backup key. It does not have the wrapped domain key yet.
 func sealedFor(b fsm.Backup) fsm.SealedDomain {
 	return fsm.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
 }
@@ -108,6 +110,7 @@ func (c ceremony) create(ctx context.Context) error {
 
 	old := c.slot.Domain
 	set.Sealed.Spare.Set = old.Sealed.Spare.Set
+	// The spare code carries over to the new domain only if it is genuine, and this node accepts the domain that is replaced.
 	if c.spareVoucher != nil && c.checkNext(token.Serial, old) == nil {
 		if set.Sealed.Spare, err = c.sealSpare(ctx, old.Sealed.Spare, set.ID, key); err != nil {
 			return err
@@ -122,6 +125,7 @@ func (c ceremony) create(ctx context.Context) error {
 	if err != nil {
 		return explain(fmt.Errorf("storing the domain key of slot %q on its token: %w", c.slot.Label, err))
 	}
+	// Without the recovery code, the ceremony stays open so that the other nodes can take the key from it; see offers.go.
 	if kept = c.voucher == nil; kept { // before other nodes can learn of the domain
 		c.offer(c.slot.Label, set.ID, session, key)
 	}
@@ -158,6 +162,7 @@ func (c ceremony) join(ctx context.Context) error {
 	return c.stored(ctx, token, d.ID)
 }
 
+// fetch returns the domain key, wrapped for transport. It comes from the open backup key, or else from the node that offers it.
 func (c ceremony) fetch(ctx context.Context, transport []byte) ([]byte, error) {
 	d := c.slot.Domain
 	if c.opening == nil {
@@ -173,7 +178,8 @@ func (c ceremony) fetch(ctx context.Context, transport []byte) ([]byte, error) {
 // reportTimeout bounds the wait for the cluster to learn that a token has joined.
 const reportTimeout = 10 * time.Second
 
-// stored ends a ceremony that has stored the key of a domain. If that waits for its mark, the token stays outside and reports why.
+// stored ends a ceremony that has stored the key of a domain. If a person has yet to mark that key as trusted, the token stays outside the
+// domain and reports why.
 func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) error {
 	if !c.mark {
 		return c.finish(ctx, token, domain)
@@ -187,7 +193,7 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 	return c.around.Keys.Look(ctx, label)
 }
 
-// finish removes earlier domain keys from a token that has the current one, and proves that it keeps keys in.
+// finish removes earlier domain keys from a token that has the current one, and tests that no private key can be taken from it.
 func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) error {
 	label := c.slot.Label
 	token = token.In(domain)
@@ -257,7 +263,7 @@ func (c ceremony) relock(ctx context.Context) error {
 	return c.h.Apply(ctx, set, c.h.Self())
 }
 
-// passOfficer returns the key of an SO PIN, which the open lock has, for another lock.
+// passOfficer takes the key from which a node's SO PIN is derived, and wraps it for the lock to. The lock from must be the open one.
 func (c ceremony) passOfficer(ctx context.Context, node string, o fsm.Officer, from, to hsm.Lock) (string, error) {
 	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
 	if err != nil {
@@ -332,6 +338,7 @@ func (d *Domains) Enter(ctx context.Context, actor fsm.Actor, label string, offi
 
 	if c.slot.Domain.ID == "" {
 		err := c.create(ctx)
+		// If another node has created the domain in the meantime, this token joins that one instead.
 		if c.slot = d.h.State().Slots[label]; err == nil || c.slot.Domain.ID == "" || c.slot.Domain.Node == d.h.Name() {
 			return err
 		}

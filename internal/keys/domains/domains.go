@@ -17,6 +17,13 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
+// Terms of this package; DESIGN.md has the reasons:
+//
+// A key domain is a set of tokens that share an AES key, the domain key, which alone can wrap their private keys. A ceremony is one step that
+// a person asks for, such as creating or joining a domain. A lock (hsm.Lock) holds a backup key, which the recovery code or smart cards open.
+// The seal of a domain is its key, wrapped for such a backup key; to relock is to wrap it for the current one. A code confirms a seal by an
+// HMAC, which a voucher computes. The spare code is a second code with a lock of its own.
+
 // Domains manages the key domains of this node's tokens.
 type Domains struct {
 	h      *acts.Host
@@ -26,8 +33,8 @@ type Domains struct {
 
 	mu     sync.Mutex
 	offers map[string]*offer  // by slot
-	seen   map[string]listing // by slot
-	missed map[string]bool    // by ID: domains that this node has asked for
+	seen   map[string]listing // by slot: what its token had when it last changed
+	missed map[string]bool    // by ID: domains whose key this node has asked for, which is given only once
 	shown  map[shownTo]string // digests of spare codes that were not typed back yet
 }
 
@@ -169,6 +176,7 @@ func (d *Domains) View(s *fsm.State, label string) (View, error) {
 		}
 	}
 
+	// kept and earlier say whether Keyferry keeps the SO PIN of this token under the current backup key, or under the domain's.
 	_, kept := slot.OfficerOf(me, s.Backup.KeyLock())
 	_, earlier := slot.OfficerOf(me, domain.Sealed.Lock)
 	switch {

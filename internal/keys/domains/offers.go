@@ -24,6 +24,7 @@ const OfferLife = fsm.DomainOffer
 // Path is the route at which a node takes a new domain key.
 const Path = "/node/v1/domain"
 
+// An offer is an open ceremony that keeps a new domain key for the other nodes to take.
 type offer struct {
 	domain  string
 	session *hsm.Ceremony
@@ -55,6 +56,7 @@ func (d *Domains) offer(label, domain string, session *hsm.Ceremony, key *hsm.Ex
 	time.AfterFunc(OfferLife, func() { d.end(label, o) })
 }
 
+// withdraw ends the offer for a slot, if there is one.
 func (d *Domains) withdraw(label string) {
 	d.mu.Lock()
 	o := d.offers[label]
@@ -62,6 +64,7 @@ func (d *Domains) withdraw(label string) {
 	d.end(label, o)
 }
 
+// end closes the ceremony of an offer, unless the offer has already ended or was replaced.
 func (d *Domains) end(label string, o *offer) {
 	d.mu.Lock()
 	current := o != nil && d.offers[label] == o

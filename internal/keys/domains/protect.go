@@ -16,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
+// Other programs can create private keys that lack the protection of the domain. This file notices such exposed keys, and makes them sensitive
+// and wrappable only by trusted keys.
+
 const (
 	// settling is the time that a program gets to finish a new key: some modules can protect it only by replacing its object.
 	settling = 3 * time.Second
@@ -31,7 +34,7 @@ type listing struct {
 	due     time.Time // when to protect keys; zero if none needs it
 }
 
-// exposed returns the private keys that the token's code could take.
+// exposed returns the private keys that anyone with the token's authentication code could read or wrap. Keyferry's own are left out.
 func exposed(o hsm.Objects) []hsm.Key {
 	return slices.DeleteFunc(slices.Clone(o.Keys), func(k hsm.Key) bool {
 		return k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) || (k.Sensitive && (k.WrapTrusted || !k.Extractable))
@@ -47,7 +50,7 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 		}
 	}
 
-	if next.trusted != "" { // otherwise all keys are
+	if next.trusted != "" { // without a domain key, there is nothing to protect keys with
 		for _, k := range exposed(o) {
 			next.exposed = append(next.exposed, k.Ref)
 		}
@@ -141,6 +144,7 @@ func (d *Domains) protectExposed(ctx context.Context, label string) error {
 	return errors.Join(err, d.around.Keys.Look(ctx, label))
 }
 
+// schedule sets the time of the next attempt to protect the keys of a slot, if any key needs one.
 func (d *Domains) schedule(label string, due time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -146,7 +146,7 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 // A step is what a ceremony does on the token, with what it needs.
 type step struct {
 	do              func(ceremony, context.Context) error
-	officer, opened bool // it needs the SO PIN; the open backup key
+	officer, opened bool // whether it needs the SO PIN, and whether it needs the backup key to be opened
 	vouches         bool // it needs the recovery code
 }
 
@@ -214,6 +214,7 @@ func mustRelock(label string) error {
 
 // run gathers the secrets for a step, and runs it as an act.
 func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.BeginAct, step step) (*restore.Opened, error) {
+	// by is the seal whose lock has to be opened: that of the current backup key, except when relocking.
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
@@ -303,8 +304,12 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 
 	c.spareVoucher = confirmedSpare(c.slot.Domain, c.voucher, confirms)
 	confirmed := err == nil && confirms.Check(c.slot.Domain.ID, sealed.Lock, sealed.Key, sealed.Vouch) == nil
+	// The empty cases need no further check. Create has no earlier seal, and Replace discards it. A relocking with the spare code is verified
+	// by typedSpare.
 	switch {
 	case err != nil || q.Step == Create:
+	// These steps wrap the domain key for the current backup key, which root on another node may have forged. So this node must know that
+	// backup key, or the recovery code must confirm a seal for it.
 	case (q.Step == Relock || q.Step == Replace) && !backups.KnowsLock(c.h.Store, s.Backup) && !(confirmed && bytes.Equal(sealed.Lock, s.Backup.KeyLock())):
 		err = c.unknownLock(s)
 	case q.Step == Replace, q.Step == Relock && len(c.spare) > 0:
@@ -327,6 +332,7 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 	return code, nil
 }
 
+// unknownLock returns the refusal for a backup key that this node cannot verify, with the remedy.
 func (c ceremony) unknownLock(s *fsm.State) error {
 	remedy := "Do this on the node on which the recovery code was created or the smart cards were chosen, or first do that again here"
 	if s.Backup.Cards.Need == 0 && backups.LacksLock(c.h.Store, s) {

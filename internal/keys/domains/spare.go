@@ -20,6 +20,9 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
+// Relocking a domain needs the recovery code and the smart cards for which it was sealed. The spare code is a way in if one of them is lost:
+// it has the form of a recovery code and a lock of its own, for which the domain key and the SO PINs are wrapped too.
+
 // A Spare describes the spare code of a domain, with which it can be relocked after the recovery code or a smart card is lost.
 type Spare struct {
 	Check   string    `json:"check"` // its check value
@@ -27,7 +30,7 @@ type Spare struct {
 	Lacks   []string  `json:"lacks,omitempty"` // nodes whose SO PIN Keyferry keeps, but not for this code
 }
 
-// spareOf returns the spare code of a slot's domain, and what one loss would cost.
+// spareOf describes the spare code of a slot's domain, if it has one. risk says what the loss of one code or card would cost.
 func spareOf(s *fsm.State, slot fsm.Slot) (spare *Spare, risk string) {
 	if slot.Domain.ID == "" {
 		return nil, ""
@@ -88,7 +91,8 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 	return written, nil
 }
 
-// chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, which proves that a way in remains.
+// chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, to prove that the domain can still be opened without
+// the spare code.
 func (c ceremony) chooseSpare(s *fsm.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
@@ -154,7 +158,8 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	return nil, err
 }
 
-// confirmedSpare returns the voucher of a domain's spare code, if one of the recovery codes confirms that.
+// confirmedSpare returns the voucher of a domain's spare code, or nil unless that code is genuine. It is genuine if the voucher of one of the
+// recovery codes opens its link, and the spare code's own HMAC over the seal is right.
 func confirmedSpare(d fsm.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
 	p := d.Sealed.Spare
 	for _, code := range codes {
@@ -179,7 +184,8 @@ func (c ceremony) sealSpare(ctx context.Context, p fsm.SpareSeal, domain string,
 	return p, err
 }
 
-// withoutSpare returns the report of the domain without a spare code. The recovery code confirms it, which ends its offer.
+// withoutSpare returns the command that records the domain without a spare code. Its seal is confirmed by the recovery code, which ends the
+// offer of the domain key to other nodes.
 func (c ceremony) withoutSpare() *fsm.SetDomain {
 	d := c.slot.Domain
 	d.Sealed.Carried, d.Sealed.Spare = nil, fsm.SpareSeal{Set: d.Sealed.Spare.Set}
@@ -254,8 +260,8 @@ func (c ceremony) addSpare(ctx context.Context) error {
 	return nil
 }
 
-// A token is created without the recovery code, so its SO PIN is wrapped for a spare code that root on another node may have forged.
-// The node remembers which one, and the token joins no domain until a recovery code has confirmed it.
+// A token is created without the recovery code, so its SO PIN is wrapped for a spare code that root on another node may have forged. The node
+// remembers which spare code that was, and the token joins no domain until a recovery code has confirmed that code.
 
 func unconfirmedRecord(label string) string { return "spare/" + label }
 

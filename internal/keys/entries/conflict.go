@@ -7,10 +7,12 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
+// namesOf returns the two names of a key, each as a pair of its kind and its value.
 func namesOf(h fsm.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
 
-// Conflict returns another key on a node that has a name which a key would get from a sender, and whether that is the "ID" or the
-// "label". It is no conflict if they may share that label, if both have the name on the sender, or if the other key is about to be renamed.
+// Conflict checks the names that the key fp would get on the node to from the node from. It returns another key on to that has one of them
+// already, and whether that name is the "ID" or the "label". There is no conflict if the two keys may share a label, if they share the name on
+// the sender too, or if the other key is about to be renamed.
 func (s *Slot) Conflict(from, to, fp string) (other, what string) {
 	mine := namesOf(s.held[to].Keys[fp])
 	sent := s.held[from].Keys[fp]

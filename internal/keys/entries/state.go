@@ -10,27 +10,30 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
+// This file answers questions about the copies of a key from the replicated state. An entry describes one node's copy, and the goal is what
+// all copies should become; see package reconcile. fp is the fingerprint of a key.
+
 // A Slot holds the nodes' reports on one slot, at one time. It is not safe for concurrent use.
 type Slot struct {
 	state    *fsm.State
 	slot     fsm.Slot
-	held     map[string]fsm.Inventory
+	held     map[string]fsm.Inventory // by node: its report. The maps below are caches.
 	now      time.Time
 	decoded  map[reconcile.Encoded]reconcile.Entry
-	shared   map[string]reconcile.Goal // by fingerprint
-	compared map[comparisonKey][]reconcile.Difference
-	helps    map[comparisonKey]bool
-	removed  map[string]map[string]bool        // by node: see Removed
-	trusted  map[string]bool                   // by node: see Counts
-	names    map[string]map[[2]string][]string // by node: see Conflict
-	trusts   map[string]bool                   // by node: whether it trusts all that participate
+	shared   map[string]reconcile.Goal                // by fingerprint: see all
+	compared map[comparisonKey][]reconcile.Difference // see Differences
+	helps    map[comparisonKey]bool                   // see Helps
+	removed  map[string]map[string]bool               // by node: see Removed
+	trusted  map[string]bool                          // by node: see Counts
+	names    map[string]map[[2]string][]string        // by node: see Conflict
+	trusts   map[string]bool                          // by node: whether it trusts all that participate
 }
 
 // A comparisonKey is a cache key for a comparison whose result is the same for all nodes with these entries.
 type comparisonKey struct {
 	fp            string
 	mine, offered reconcile.Encoded
-	barred        string
+	barred        string // the digests from excludedIssuers, joined
 }
 
 // In returns the reports on a slot. The policy of slot says which nodes participate.
@@ -114,8 +117,8 @@ func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 	return g.Without(s.excludedIssuers(node, fp, g))
 }
 
-// excludedIssuers returns the issuers of a goal that a node does not take, because they belong to another of its keys: one from which they
-// were removed, or one with the same ID.
+// excludedIssuers returns the issuers in a goal that a node does not take, because they are tied to another of its keys: the certificate was
+// removed from a key there, or is the own certificate of a key with the same ID.
 func (s *Slot) excludedIssuers(node, fp string, g reconcile.Goal) (digests []string) {
 	mine, _ := s.Copy(node, fp)
 	for _, i := range g.Issuers {
@@ -156,10 +159,12 @@ func (s *Slot) owned(node, id, digest string) bool {
 // Helps reports whether a package from one node would change the copy on another.
 func (s *Slot) Helps(from, to, fp string) bool {
 	asked := comparisonKey{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry, strings.Join(s.excludedIssuers(to, fp, s.all(fp)), " ")}
-	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // it first carries out its orders
+	// A node that has yet to remove certificates from the key by order sends nothing until it has done so.
+	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // see fsm.Inventory.Loses
 		return false
 	}
 
+	// The result is cached only in the usual case, in which it depends on the entries and not on which nodes have them.
 	usual := s.slot.Takes(from) && s.slot.Takes(to) && s.trustsAll(to)
 	if helps, known := s.helps[asked]; known && usual {
 		return helps
@@ -174,6 +179,7 @@ func (s *Slot) Helps(from, to, fp string) bool {
 	return helps
 }
 
+// trustsAll reports whether a node trusts every other node that participates in the slot.
 func (s *Slot) trustsAll(node string) bool {
 	all, known := s.trusts[node]
 	if !known {

@@ -7,6 +7,12 @@ import (
 	"strings"
 )
 
+// Terms of this package:
+//
+// A copy is a key on the token of one node. Its entry describes it by parts: ID, label, public key object and certificates. Each part has a
+// digest of its value, and a version that orders its changes. The goal merges the entries of all copies, and is what each copy should become.
+// An object is held while it is on the token; an entry also remembers some that were removed.
+
 // Protocol is the first protocol of the cluster in which nodes follow this rule.
 const Protocol = 4
 
@@ -26,7 +32,8 @@ type Name struct {
 	Version Version `json:"version,omitempty"`
 }
 
-// after reports whether n replaces other. Only names that were never changed are not ordered.
+// after reports whether n replaces other: the later version wins, and the digest breaks a tie. Of two names that were never changed, neither
+// replaces the other.
 func (n Name) after(other Name) bool {
 	return n.Version > other.Version || (n.Version == other.Version && n.Version > 0 && n.Digest > other.Digest)
 }
@@ -123,7 +130,8 @@ func (e Entry) Certified() bool {
 	return slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.certificate() })
 }
 
-// needs reports whether an issuer would be part of the chain of the key, if it were on the token.
+// needs reports whether an issuer would be part of the key's chain if it were on the token: it has the ID of the key, or has issued one of the
+// key's own certificates or another certificate of the chain.
 func (e Entry) needs(i Issuer) bool {
 	return i.Beside || (i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
 		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject })))

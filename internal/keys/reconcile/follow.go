@@ -2,8 +2,9 @@ package reconcile
 
 import "slices"
 
-// Follow returns the entry of a copy after the import of a package that contains offered. Only parts that the goal has are taken, so a
-// package can be outdated in any way. A sender calls it to learn whether its package would help, a receiver to change its token.
+// Follow returns what the entry mine becomes by the import of a package with the entry offered. Only parts that agree with the goal are taken,
+// so an outdated package does no harm. A sender calls Follow to learn whether its package would help, and a receiver to learn what to write to
+// its token.
 func (g Goal) Follow(mine, offered Entry) Entry {
 	to := mine.clone()
 	to.ID = follow(mine.ID, g.ID, offered.ID)
@@ -12,6 +13,8 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 		return to
 	}
 
+	// Entries have only digests, so the text of a label must come from an object on the token or in the package. relabel gives an object the
+	// label that the goal wants if that text is at hand, and the object's own label is the same or older.
 	labels := slices.Concat(mine.held(), offered.held())
 	relabel := func(o, want Object) Object {
 		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) && slices.ContainsFunc(labels, func(l Object) bool {
@@ -24,12 +27,14 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 		return o
 	}
 
+	// Rename the objects that the token already has.
 	for _, want := range g.held() {
 		if o := mine.Object(want.Digest); o.Held() {
 			to.Put(relabel(o, want))
 		}
 	}
 
+	// Add the objects that the package brings, except those that were deleted from this token.
 	for _, want := range g.held() {
 		brought := offered.Object(want.Digest)
 		had := mine.Object(want.Digest)
@@ -51,6 +56,8 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 	return to
 }
 
+// follow returns want, the name in the goal, if it is later than mine and its text is on the token or in the package. Otherwise it returns
+// mine.
 func follow(mine, want, offered Name) Name {
 	if want.after(mine) && (want.Digest == offered.Digest || want.Digest == mine.Digest) {
 		return want
@@ -58,7 +65,8 @@ func follow(mine, want, offered Name) Name {
 	return mine
 }
 
-// clashes reports whether a new object would temporarily share a label that it must not share. It then waits for the right labels.
+// clashes reports whether the new object o would share its label with an object of e, although the goal keeps their labels apart. Such an
+// object is not added until a package brings the right labels.
 func (g Goal) clashes(e Entry, o Object) bool {
 	mine := g.Object(o.Digest).Label
 	return !o.Label.aside() && slices.ContainsFunc(e.held(), func(other Object) bool {

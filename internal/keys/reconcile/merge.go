@@ -47,6 +47,7 @@ func Merge(copies ...Copy) Goal {
 	}
 
 	g.renameTogether()
+	// A removal counts unless the object was added again later.
 	left := g.clone()
 	for _, o := range removed.Objects {
 		if o.Removed >= g.Object(o.Digest).Added {
@@ -76,8 +77,8 @@ const Aside = "~"
 
 func (n Name) aside() bool { return strings.HasPrefix(n.Digest, Aside) }
 
-// separate takes the label from all but the latest of certificates that different nodes have under one label, as after two
-// renewals. Java finds no key by an alias that two certificates have.
+// separate makes labels unique where different nodes have added certificates under one label, as after two renewals. The latest certificate
+// keeps the label, and the others get it with the mark Aside. Java finds no key by an alias that two certificates have.
 func (g *Goal) separate() {
 	certs := g.certificates()
 	if len(certs) < 2 {
@@ -117,6 +118,7 @@ func later(a, b Name) Name {
 	return a
 }
 
+// mergeHeld merges two copies of one object: it takes the later label and the later addition. a may be the zero Object.
 func mergeHeld(a, b Object) Object {
 	added := max(a.Added, b.Added)
 	if a.Digest == "" || b.Label.after(a.Label) {
@@ -173,7 +175,7 @@ func (g Goal) issuers(mine Entry) (lacking, deleted []Issuer) {
 	return lacking, deleted
 }
 
-// unchanged returns the version of a label that an object arrives with, which is no change.
+// unchanged returns the label of an object that arrives on a token, with a version at which it does not count as a new change.
 func (g Goal) unchanged(o Object) Name {
 	label := known(o.Label, g.Object(o.Digest).Label)
 	for _, c := range g.copies { // a copy that has removed the object may know of a later label, or have forgotten it
@@ -186,7 +188,8 @@ func (g Goal) unchanged(o Object) Name {
 	return label
 }
 
-// known returns a name that does not count as a change, with a version derived from the latest one.
+// known gives a version to a name that is not a new change. If seen is the latest name, it gets that version. Otherwise its version is at most
+// superseded, so it never replaces a name that a node has reported as changed.
 func known(seen, latest Name) Name {
 	if seen.Digest == latest.Digest {
 		return latest

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// The functions here give versions to what a node sees on its token. seen has no versions and no removed objects.
+// The functions here turn what a node sees on its token into an entry with versions. Their parameter seen is the entry as it was read from the
+// token, so it has no versions and no removed objects. base is the entry that the copy had before.
 
 // First returns the entry of a copy that the node has not listed before. It may come from an old package or a backup, so nothing
 // in it counts as a change.
@@ -35,11 +36,12 @@ func (g Goal) Observe(base, seen Entry) Entry {
 		return e
 	}
 
+	// Record the objects that are on the token. renewed says that a program has added a certificate that is new to the goal.
 	renewed := false
 	for _, s := range seen.Objects {
 		o := base.Object(s.Digest)
 		want := g.Object(s.Digest)
-		undone := o.Replaced && want.Added <= o.Removed
+		undone := o.Replaced && want.Added <= o.Removed // a replaced certificate is back, and no other node has added it since
 		if o.Digest == "" || o.Replaced {
 			o = Object{Digest: s.Digest, By: s.By, Added: Pending}
 		}
@@ -53,6 +55,7 @@ func (g Goal) Observe(base, seen Entry) Entry {
 
 	g.observeLabels(&e, base, seen)
 	certified := seen.Certified()
+	// Record the objects that are gone. A certificate counts as replaced if the key has another one now, and otherwise as deleted.
 	for i, o := range e.Objects {
 		followed := g.Object(o.Digest).Removed != 0 && !g.Object(o.Digest).Replaced // until the key has a certificate again
 		switch {
@@ -69,6 +72,8 @@ func (g Goal) Observe(base, seen Entry) Entry {
 	return e
 }
 
+// observe returns the name seen with its version: that of the goal if the token has caught up with it, the old one if nothing has changed, and
+// Pending if a program has changed the name.
 func observe(base, seen, want Name) Name {
 	switch {
 	case seen.Digest == want.Digest && (want.after(base) || base.Digest == ""):
@@ -91,6 +96,7 @@ func (g Goal) observeLabels(e *Entry, base, seen Entry) {
 	for _, s := range seen.Objects {
 		o := e.Object(s.Digest)
 		want := g.Object(s.Digest)
+		// A new object with the label of an earlier one inherits that label's version and origin, as a renewed certificate does.
 		if i := slices.IndexFunc(before, func(b Object) bool { return b.Label.Digest == s.Label.Digest }); i >= 0 && o.Label.Digest == "" {
 			o.Label = before[i].Label
 			o.Origin = before[i].Origin
@@ -116,6 +122,7 @@ func (g Goal) observeLabels(e *Entry, base, seen Entry) {
 		if j := slices.IndexFunc(changed[:i], func(c Object) bool { return c.Label == o.Label }); j >= 0 && o.Origin.Digest == "" {
 			o.Origin = changed[j].Origin
 		}
+		// An object starts an origin of its own if it has none, or if the other objects of its origin now have another label.
 		if other, taken := labels[o.Origin]; o.Origin.Digest == "" || (taken && other != o.Label.Digest) {
 			o.Origin = o.Label
 		}
@@ -187,6 +194,8 @@ func (c Change) ReadBack(seen Entry, stored func(digest string) bool) Entry {
 	return c.reached(seen, stored, true)
 }
 
+// reached implements Reached and ReadBack. Each part gets its intended state if seen shows that the write has happened, and otherwise keeps
+// the state from before the change.
 func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Entry {
 	from := c.From
 	to := c.To

@@ -59,7 +59,7 @@ func (r *rehearsal) prepareSecond(ctx context.Context, keys []testKey) error {
 	return s.prepare(ctx)
 }
 
-// copyStep returns the keys if it has copied them. It notes what the result says about the first token.
+// copyStep copies the keys that choose returns, records that as a step, and returns the keys that have arrived.
 func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, choose func() ([]testKey, error)) (keys []testKey) {
 	var err error
 	ok := r.step(what, func() (scheme string, _ error) {
@@ -80,6 +80,8 @@ func (r *rehearsal) copyStep(ctx context.Context, what string, from, to *side, c
 		r.noteCopyUnder()
 	}
 
+	// The step decides whether the first token can send or receive if it has passed, or has failed in that token's own part of the copy. An
+	// earlier failure is not overruled.
 	f, _ := errors.AsType[*failure](err)
 	for way, s := range map[string]*side{hsm.OnlySend: from, hsm.OnlyReceive: to} {
 		blamed := f != nil && f.side == s && f.in == transfers[way]

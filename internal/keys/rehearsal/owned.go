@@ -74,7 +74,7 @@ func (r *rehearsal) list(ctx context.Context, s *side) (c contents, err error) {
 			k.Public = nil
 		}
 		switch own := r.owns(k.ID, k.Label, k.Public); {
-		case own && slices.ContainsFunc(o.Keys, func(domain hsm.Key) bool { return marks(k, domain) }):
+		case own && slices.ContainsFunc(o.Keys, func(domain hsm.Key) bool { return marks(k, domain) }): // a marker stays until its domain key is gone
 		case own, k.Label == hsm.DomainKey && slices.ContainsFunc(o.Keys, func(marker hsm.Key) bool { return marks(marker, k) }):
 			c.own = append(c.own, k.Ref)
 		default:

@@ -21,17 +21,17 @@ type Plan struct {
 	NotEmpty bool       // the tokens may have keys of applications
 }
 
-// A side is a token in the role of a node's slot.
+// A side is one of the tokens in a rehearsal, on which it works as a node works on the token of a slot.
 type side struct {
 	*hsm.Token
-	name   string // in the report
-	tested []hsm.Ability
-	before contents
-	unfit  error // why no keys are created there
+	name   string        // in the report
+	tested []hsm.Ability // the result of its self-test
+	before contents      // its objects before the rehearsal
+	unfit  error         // why no keys are created on it; nil if they are
 
-	mayUseWrappingKey bool            // it is of a kind that has them, and no earlier run has left objects that stay
-	under             hsm.WrappingKey // the one that it has proved to have
-	inUse             error           // why only the test key of that is tried
+	mayUseWrappingKey bool            // its kind of device has wrapping keys, and no earlier run has left objects that cannot be removed
+	under             hsm.WrappingKey // the wrapping key that it has proved to have
+	inUse             error           // set if it has keys of applications: only the test key of its wrapping key is then tried
 
 	uncertified bool // a certificate has failed, so further keys get none
 }
@@ -39,7 +39,7 @@ type side struct {
 type rehearsal struct {
 	Plan
 	Report
-	stopped func() error
+	stopped func() error // returns an error once the caller has interrupted the run
 	first   *side
 	second  *side
 	soft    *softHSM        // once it was needed

@@ -161,6 +161,7 @@ func (r *rehearsal) record(what, note string, err error) {
 	r.Steps = append(r.Steps, s)
 }
 
+// sentence formats a text of the report as a sentence, without the names in r.private.
 func (r *rehearsal) sentence(s string) string {
 	for _, name := range r.private {
 		s = strings.ReplaceAll(s, name, "…")

@@ -32,6 +32,7 @@ var (
 // self-test may have left open: that keys can be created and removed there.
 func (r *rehearsal) wrappingKeyStep(ctx context.Context) {
 	s := r.first
+	// The step is only for devices that have wrapping keys and can send keys in no other way.
 	if !s.mayUseWrappingKey || hsm.Travels(s.tested, hsm.OnlySend) == "" {
 		return
 	}
