@@ -56,7 +56,7 @@ var errTooManyMembers = fmt.Errorf("the archive has more than %d files, which no
 
 // unpack finds the files of a backup under all layers of compression and archives. The result has them by their plain names.
 func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
-	var flaw error
+	var flaw error // the formatErr of an outer archive
 	for range maxLayers {
 		head := make([]byte, min(block, from.Size()))
 		if _, err := from.ReadAt(head, 0); errors.Is(err, syscall.EISDIR) {
@@ -106,7 +106,7 @@ func (u *unpacker) unpack(from *io.SectionReader) (*archive, error) {
 
 // enterBackup keeps the files in the folder that has a backup, and reports whether there is one.
 func (a *archive) enterBackup() (bool, error) {
-	signs := map[string]int{} // by folder
+	signs := map[string]int{} // by folder: how many of the four files that every backup has are in it
 	for name := range a.members {
 		switch dir, base := path.Split(name); base {
 		case manifestName, signatureName, sumsName, readmeName:

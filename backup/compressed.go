@@ -20,8 +20,8 @@ type compression struct {
 	magic     string
 	reader    func(io.Reader) io.Reader
 	ended     func(error) bool // reports whether the reader has failed only because no further stream follows
-	zipMethod uint16
-	command   string
+	zipMethod uint16           // its number as a method in zip files, if one has to be registered; otherwise 0
+	command   string           // how users can unpack a format that has no reader
 }
 
 var compressions = []compression{
@@ -85,7 +85,7 @@ func newUnpacker(size int64) *unpacker {
 	return &unpacker{maxSize: most, budget: 24 * most}
 }
 
-// release lifts the limit on the effort, for a backup that was verified.
+// release lifts the limit on decompressed bytes. It is called once the backup has been verified.
 func (u *unpacker) release() { u.budget = math.MaxInt64 }
 
 var (

@@ -16,6 +16,7 @@ const (
 	tagSize   = 16
 )
 
+// The additional data of a message: whether more messages follow, or it is the last.
 var (
 	more = []byte{0}
 	last = []byte{1}

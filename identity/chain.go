@@ -9,6 +9,9 @@ import (
 	"os"
 )
 
+// In this package, poc is the certificate of the cluster's owner, and pic is the identity certificate that the owner has signed for a node or
+// device.
+
 // ReadCertificate reads a file with a Keyferry certificate; see DecodeChain.
 func ReadCertificate(path string) (*x509.Certificate, error) {
 	chain, err := ReadChain(path)

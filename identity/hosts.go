@@ -128,7 +128,7 @@ func constrainHosts(t *x509.Certificate, hosts []string) {
 		}
 	}
 
-	// A constraint holds for its own kind of name only.
+	// A constraint applies only to its own kind of name, so a kind of which no host is permitted has to be ruled out explicitly.
 	if len(t.PermittedIPRanges) == 0 {
 		t.ExcludedIPRanges = []*net.IPNet{{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}, {IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)}}
 	}

@@ -29,6 +29,7 @@ func (v *verifiedPairs) check(c, owner *x509.Certificate, verify func() error) e
 	if known {
 		return nil
 	}
+	// A certificate without Raw is not identified by the hash, so its result is not remembered.
 	if err := verify(); err != nil || len(c.Raw) == 0 || len(owner.Raw) == 0 {
 		return err
 	}

@@ -59,8 +59,8 @@ func includes(whole, part []string) bool {
 func Widened(before, after []Grant) []Change {
 	had := make(map[holder][]int, len(before))
 	tokens := map[holder]bool{}
-	unattended := false
-	guarded := false
+	unattended := false // before, the node of some token stored its authentication code
+	guarded := false    // before, people held the code of some token
 	for i, g := range before {
 		had[g.holder()] = append(had[g.holder()], i)
 		if !g.Waits {

@@ -1,6 +1,6 @@
 // Package access describes who can use or obtain keys, and compares two such descriptions.
 //
-// It knows nothing of the cluster. Package cluster derives the grants from its state, and decides which approvals a change needs.
+// It knows nothing of the cluster. Package fsm derives the grants from its state, and decides which approvals a change needs.
 package access
 
 import "time"

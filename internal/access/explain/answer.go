@@ -37,6 +37,7 @@ type Snapshot struct {
 	Offline []string // nodes that do not answer
 }
 
+// The sections of an answer, in their order. Rank 4 is for other slots; see otherSlot.
 var (
 	people   = heading{0, "People"}
 	codes    = heading{1, "Holders of authentication codes"}
@@ -114,6 +115,7 @@ func (m Snapshot) holds(label, fp string) bool {
 
 // clientRightsFor reduces the grants of signing clients to the rights that apply to a key's class and type.
 func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) (left []access.Grant) {
+	// others are the rights that do not apply to this kind of key.
 	others := []string{fsm.RightAES, fsm.RightHMAC}
 	if key.secret {
 		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }),
@@ -172,6 +174,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 	return a
 }
 
+// answer turns grants into the sections of an answer about the slot with a label. notes are added to the sections that they name.
 func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes map[heading]string) Answer {
 	w.wrapped = has(grants, access.WrappingKey)
 	var s sectionBuilder

@@ -36,7 +36,8 @@ func Changes(s *fsm.State, cmd fsm.Command, changes []access.Change) []Section {
 	return sh.build(nil)
 }
 
-// describeChanges takes the request for cmd, if there is one.
+// describeChanges turns changes of access into lines, with one section for each set of keys. a is the request for approval of cmd, or the zero
+// Approval if there is none.
 func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []access.Change) (sh sectionBuilder) {
 	label := keyLabels(s, cmd)
 	// A change of an account is one for each slot, so the slots are collected first.

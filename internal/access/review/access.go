@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
+// compareAccess lists who gains access to existing keys by the action, and warns where that extends to keys in escrow.
 func (c *comparison) compareAccess() {
 	changes := slices.DeleteFunc(c.Access, c.harmless)
 	act, _ := c.Command.(*fsm.BeginAct)
@@ -69,6 +70,7 @@ func (c *comparison) harmless(change access.Change) bool {
 		}
 	}
 
+	// Any other change is harmless only if the slot is known to have no keys, and none come with the change.
 	for _, inv := range c.Before.Keys[change.Slot] {
 		if len(inv.Keys) > 0 {
 			return false

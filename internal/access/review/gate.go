@@ -36,7 +36,8 @@ type Log interface {
 
 const catchUpTimeout = 5 * time.Second
 
-// Guard returns the context for a request. If its first command passes, so do the others: an action must not stop halfway.
+// Guard returns a context in which the first command of a request is reviewed. If that command passes, so do all later ones, because an action
+// must not stop halfway.
 func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
 	var verdict error
@@ -53,6 +54,7 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 	})
 }
 
+// check returns nil if the command may go to the cluster. If the person must first see its consequences, the error has the review.
 func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
 	c, err := g.try(s, cmd, actor)
 	if err != nil { // only the current state shows that the cluster will refuse it, too
@@ -65,7 +67,7 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 	}
 
 	switch {
-	case !g.DryRun && (err != nil || c.Approved): // the cluster refuses it, and records that
+	case !g.DryRun && (err != nil || c.Approved): // the cluster will refuse it and record that, or it has already been approved
 		return nil
 	case err != nil:
 		return err
@@ -78,6 +80,7 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 	return nil
 }
 
+// try previews the command on a state, without applying it to the cluster.
 func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison, err error) {
 	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
 	c = comparison{now: time.Now(), peers: g.Peers}

@@ -28,12 +28,13 @@ func someKeys(names map[string]string) string {
 	return text.Plural(len(names), "key") + " (" + text.Some(slices.Sorted(maps.Values(names)), maxNames) + ")"
 }
 
-// sameKeys is a quick test that most commands pass, however large the slot is.
+// sameKeys reports whether the action certainly leaves the keys of a slot as they are. It reads no key, so it is quick for any slot.
 func (c *comparison) sameKeys(label string) bool {
 	before := c.Before.Whole()
 	return cow.Same(before.Keys[label], c.After.Keys[label]) && (cow.Same(before.Destroyed, c.After.Destroyed) || label != c.Slot)
 }
 
+// listLosses lists the keys that the action leaves without a usable copy on a token, and those that lose their copy in escrow.
 func (c *comparison) listLosses() {
 	if c.Loss != nil {
 		c.review.Loss = c.Loss.Loss
@@ -100,6 +101,7 @@ func (c *comparison) compareUnlisted(label string) {
 	}
 }
 
+// compareBackups lists the keys of a slot that new backups would lack, or for which the stored backups would no longer count.
 func (c *comparison) compareBackups(label string) {
 	if c.Before.Slots[label].Domain.ID != "" && c.Before.Slots[label].Domain.Opens(c.Before.Backup) {
 		if d := c.After.Slots[label].Domain; d.ID != "" && !d.Opens(c.After.Backup) {

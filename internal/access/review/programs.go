@@ -77,6 +77,8 @@ func getsCode(app fsm.App, seat fsm.Seat) bool {
 	return app.Delivery.Delivers() && (seat.Mode == fsm.Generated || app.Delivery.Manual)
 }
 
+// effectOn returns how the action affects an application's access to the authentication code of a slot on one node. The zero appEffect means
+// that it has no effect.
 func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 	was := c.Before.Slots[label].Seats[node]
 	then := c.After.Apps[app.Name]
@@ -100,7 +102,8 @@ func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 	return codeSecret
 }
 
-// seatAfter returns a token as it will be, also once its custodians have taken part, and whether it gets another code.
+// seatAfter returns the record of a node's token as it will be after the action, and whether the token gets another authentication code. If
+// the action begins to share the code among custodians, the result is the state after they have taken part.
 func (c *comparison) seatAfter(label, node string) (seat fsm.Seat, newCode bool) {
 	before := c.Before.Slots[label]
 	after := c.After.Slots[label]
@@ -115,6 +118,7 @@ func (c *comparison) seatAfter(label, node string) (seat fsm.Seat, newCode bool)
 	return seat, seated && (changes || seat.Mode != before.Seats[node].Mode)
 }
 
+// compareClients lists the signing clients of a slot that lose their credential, keys or rights.
 func (c *comparison) compareClients(label string) {
 	sameSlot := c.sameKeys(label) && cow.Same(c.Before.Whole().Slots, c.After.Slots) && c.Act != "key.purpose"
 	var was, is map[string]string

@@ -75,7 +75,7 @@ type comparison struct {
 	peers   Peers
 	offline []string
 	review  Review
-	shown   []string // what the digest covers. It leaves out names of keys, or a slot that gets keys all the time could never be confirmed
+	shown   []string // the input of the digest. It has no names of keys, or an action on a slot that keeps getting keys could never be confirmed
 }
 
 func (c *comparison) run() Review {

@@ -13,7 +13,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// A backup is compared with the cluster by three digests: what opens it, the guards in it, and the codes of its node.
+// Whether a backup is up to date is decided by comparing three digests with those of the cluster: Opens, of the secrets that open it; Guards,
+// of the settings that control access to keys; and Codes, of the authentication codes of its node.
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
 func Opens(s *fsm.State) string {

@@ -19,9 +19,9 @@ type Cache struct {
 	state  *fsm.State
 	keys   []Key
 
-	access    string                // see guardDigests
-	obstacles []string              // of a state with that digest
-	restorers func() *fsm.Restorers // likewise
+	access    string                // the first digest of guardDigests, for the state that Of saw last
+	obstacles []string              // why a restore would fail; valid while access stays the same
+	restorers func() *fsm.Restorers // who has to take part in a restore; valid for as long
 }
 
 // OfKeys evaluates all keys. Callers must not change the result.
@@ -66,13 +66,13 @@ func sameInputs(a, b *fsm.State) bool {
 // A keySummary summarizes the copies of one key.
 type keySummary struct {
 	fingerprint string
-	mark        keyID
+	mark        keyID  // the hash by which backups list the key
 	label, id   string // of the copy that was changed last
 	secret      bool
 	listed      time.Time    // when the first copy was listed
-	latest      storedForm   // of that copy
+	latest      storedForm   // of the copy that was changed last
 	forms       []storedForm // of all copies, until finish
-	current     []edition    // of the copies that are like the latest
+	current     []edition    // the editions that a backup may have to count as up to date
 }
 
 // A storedForm holds the stored attributes of a key on one or more nodes.
@@ -122,6 +122,7 @@ func (s *keySummary) add(_ string, h fsm.Held) {
 	}
 }
 
+// finish computes the current editions: those of the copies with the latest stored attributes, or changed at the same time.
 func (s *keySummary) finish() {
 	for _, f := range s.forms {
 		if f.stored != s.latest.stored && !f.since.Equal(s.latest.since) {

@@ -100,7 +100,7 @@ func (r Record) FailedAfter(drills []fsm.Drill) bool {
 // usable reports whether the backup exists, and opens with the current recovery code and backup key.
 func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
 
-// counts is usable for any of the results of openable.
+// counts reports whether the backup is usable with any of the digests in opens, which come from openable.
 func (r Record) counts(opens []string) bool { return slices.ContainsFunc(opens, r.usable) }
 
 // openable returns Opens, and the same for the earlier backups that the current recovery code and cards open.
@@ -160,7 +160,7 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 		local bool
 	}
 
-	// by the position of the record
+	// marks collects the keys to report, by the position of their record in c. room is how many more fit into the report.
 	opens := openable(s)
 	room := fsm.MaxKeyMarks
 	marks := map[int][]keyMark{}
@@ -174,13 +174,14 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 
 	first, rest := reportedKeys(s, slot)
 	for _, keys := range []map[string]bool{first, rest} {
-		open := map[need]bool{}
+		open := map[need]bool{} // the keys for which no local, or no remote, backup has been found yet
 		for fp := range keys {
 			id := fsm.MarkID(fp)
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
 
 		for i, r := range c {
+			// Skip a record if nothing is left to find, if it cannot be restored, or if the report has no room for another file.
 			if len(open)+len(verified) == 0 || !r.counts(opens) || (marks[i] == nil && len(marks) == fsm.MaxStoredFiles) {
 				continue
 			}
@@ -314,6 +315,8 @@ func Sealable(s *fsm.State, slot string, fingerprints []string) []string {
 	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })
 }
 
+// sufficient reports whether the key's backup is good enough to be its last: it is up to date, was made for the current cards, and is on
+// another machine if remote says that there is such a destination.
 func (k Key) sufficient(remote bool) bool {
 	return !k.Earlier && (k.Status == Good || (k.Status == Local && !remote))
 }

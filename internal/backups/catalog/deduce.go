@@ -27,12 +27,14 @@ func Deduce(m backup.Manifest, s *fsm.State) Record {
 		}
 
 		for slot, n := range counted {
+			// The manifest only counts keys. If it left out none of the slot, the backup has those that were on the token when it began.
 			if n == 0 || slices.ContainsFunc(m.LeftOut, func(l backup.LeftOut) bool { return l.Slot == slot }) {
 				continue
 			}
 			listed := maps.Clone(s.Keys[slot][m.Node].Keys)
 			maps.DeleteFunc(listed, func(_ string, h fsm.Held) bool { return h.Since.After(began) })
 			there := slices.Collect(maps.Keys(listed))
+			// A key that was changed since then is recorded with an unknown edition.
 			maps.DeleteFunc(listed, func(_ string, h fsm.Held) bool { return h.StoredSince.After(began) })
 			if len(there) <= n {
 				r.Keys[slot] = KeysOf(there, listed)

@@ -43,6 +43,8 @@ func DrilledKeys(s *fsm.State, keys []Key, since, now time.Time) (d Drilled) {
 			continue
 		case t.Result == fsm.TestMissing:
 			d.Missed = append(d.Missed, k)
+		// A key with a current backup is overdue if its last verification is too old, or if it has gone without one for as long as a drill
+		// counts.
 		case k.Backup.File != "" && !k.Earlier && (t.Result == fsm.TestVerified || (old(since) && old(k.listed))):
 			d.Overdue = append(d.Overdue, k)
 		}
@@ -59,7 +61,8 @@ type markedKey struct {
 	id   keyID
 }
 
-// unrepaired yields the keys for which a node's new backups do not count, each with that node's drilled backups.
+// unrepaired yields each key that has failed in a drill, once for each node whose backups of it no drill has verified since. With the key
+// comes what drills have shown of that node's backups. Removed nodes count only while the key's last result is a failure.
 func unrepaired(s *fsm.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
 	return func(yield func(markedKey, fsm.DrilledBackups) bool) {
 		for name, t := range s.Backup.Tested {

@@ -14,6 +14,7 @@ import (
 // Protocol is the first protocol of the cluster in which nodes report what their backups contain.
 const Protocol = 4
 
+// A keyID is a short hash of a key's fingerprint, by which the records of backups list the key. It is not its CKA_ID.
 type keyID = fsm.KeyMarkID
 
 // An edition is a checksum of a key's names, certificates and purpose. The zero edition is not known, and matches none.
@@ -26,7 +27,7 @@ func editionOf(h fsm.Held) edition {
 	sum := fnv.New32a()
 	sum.Write([]byte(h.Stored + "\x00" + string(h.Certs) + "\x00" + h.Use))
 	e := edition(sum.Sum(nil))
-	e[0] |= 1
+	e[0] |= 1 // never the zero edition
 	return e
 }
 

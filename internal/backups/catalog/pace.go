@@ -20,15 +20,15 @@ const (
 type Pace struct {
 	Quiet time.Duration // the time without changes to wait for, so that a burst causes one backup
 
-	lacks          string
+	lacks          string        // the last result of Catalog.Lacks
 	first, changed time.Time     // since the last backup began: the first change, and the last
-	retry          time.Duration // not zero if a backup was tried for lacks
-	hurry          bool
-	began          []time.Time // within the last hour
+	retry          time.Duration // the delay before the next attempt; zero until a backup was tried for this value of lacks
+	hurry          bool          // see Hurry
+	began          []time.Time   // when the backups of the last hour began
 }
 
-// Next returns when the next backup is due, or the zero time. lacks is the result of Catalog.Lacks. A backup that has not helped is
-// repeated after the time most at the latest.
+// Next returns when the next backup is due, or the zero time. lacks is the result of Catalog.Lacks. If a backup has left that unchanged, it is
+// repeated after a growing delay, which the parameter most limits.
 func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
 	if lacks != p.lacks {
 		p.lacks = lacks

@@ -198,8 +198,9 @@ func LastKnown(s *fsm.State, k Key) File {
 	return cmp.Or(k.Unchecked, File{Node: v.Backup.Node, Target: v.Backup.Target, File: v.Backup.File, Local: v.Backup.Local})
 }
 
-// Gone returns the slots of which an earlier backup may have keys that a node no longer has. counts has the number of its keys by
-// slot. Its keys are sealed, so this counts those that the node has had since then.
+// Gone returns the slots in which an earlier backup may have keys that the node no longer has. counts has the number of keys in the backup, by
+// slot. The backup does not show which keys they are, so its count is compared with the number of keys that the node can still back up and
+// that existed when the backup began.
 func Gone(s *fsm.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
 	began, known := timeOf(m.Audit, s)
 	if !known {

@@ -9,9 +9,9 @@ import (
 
 // How many backups of a node are kept at a destination, besides those that a key needs.
 const (
-	keepNewest     = 14 // scheduled and manual ones
-	keepDays       = 14 // the last of those on so many days, and the last of each month
-	keepAutomatic  = 3
+	keepNewest     = 14  // scheduled and manual ones
+	keepDays       = 14  // the last of those is kept for each of so many days, and for each month
+	keepAutomatic  = 3   // backups that a change has triggered
 	keepUnopenable = 1   // that can no longer be opened
 	keepAbsent     = 100 // records of files that are not there: a disk may be mounted again
 )
@@ -19,10 +19,12 @@ const (
 // KeepDeleted is how long the last backup of a key stays after a program has deleted the key. A root key may be used only once a year.
 const KeepDeleted = 400 * 24 * time.Hour
 
-// KeepDestroyed is how long it stays after a person has ended the key, since the confirmation names it as the way back.
+// KeepDestroyed is how long the last backup of a key stays after a person has confirmed its destruction. The confirmation names that backup as
+// the way to get the key back.
 const KeepDestroyed = keepDays * 24 * time.Hour
 
-// Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
+// Spare returns the records of one destination whose backups are no longer needed and may be deleted. Each kind of backup has its own limit,
+// so that a burst of automatic backups does not push out the scheduled ones.
 func (c Catalog) Spare(s *fsm.State) (spare Catalog) {
 	needed := c.needed(s)
 	var regular retention
@@ -53,14 +55,15 @@ func (c Catalog) Spare(s *fsm.State) (spare Catalog) {
 	return spare
 }
 
-// mayHaveCode reports whether a backup may have the right code of one of some slots. Only the token can tell which one has.
+// mayHaveCode reports whether the backup may have the right authentication code for one of the slots, whose tokens now refuse the stored code.
+// Only the token can tell which backup has the right one.
 func (r Record) mayHaveCode(slots []string) bool {
 	return r.Opens != "" && !r.Absent && slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(r.Refused, slot) })
 }
 
-// needed reports for each record whether it is the last backup of a key that may still be wanted. That is the newest which
-// has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
-// After a failed drill it is also each one up to the failed backup, because any of them may be the last that works.
+// needed reports for each record whether it is the last backup of a key that may still be wanted. Up to three backups are the last of a key:
+// the newest that has the key, the newest that has also failed no drill, and the newest that also opens with the current secrets. After a
+// failed drill, each backup up to the failed one is needed too, because any of them may be the last that works.
 func (c Catalog) needed(s *fsm.State) []bool {
 	destroyed := map[markedKey]bool{}
 	now := c.now(s)

@@ -220,12 +220,12 @@ func OfKey(s *fsm.State, slot, fingerprint string) Key {
 type evaluator struct {
 	s          *fsm.State
 	slot       string
-	known      bool
-	possible   bool
-	noCards    bool
-	unproved   bool
-	lastResort bool // backups count despite failed drills
-	holders    []string
+	known      bool             // all nodes report what their backups contain
+	possible   bool             // see Possible
+	noCards    bool             // too few smart cards are left to open backups
+	unproved   bool             // the recovery code or the cards are in doubt; see the cause Unproved
+	lastResort bool             // backups count despite failed drills
+	holders    []string         // the nodes that have reported keys of the slot, in order
 	earlier    []string         // see fsm.Backup.StillOpen
 	files      []reportedBackup // that open with the current secrets, the newest first
 	unchecked  []reportedBackup // likewise, of removed nodes
@@ -258,6 +258,7 @@ func newestFirst(reports []fsm.BackedUp) (files []reportedBackup) {
 
 func (f reportedBackup) file() File { return File{f.node, f.Target, f.File, f.ID, f.Created, f.Local} }
 
+// appendKeys appends the status of the keys on the slot's tokens, except those being destroyed, and then of its vanished keys.
 func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []fsm.Vanished) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
@@ -283,6 +284,7 @@ func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []fsm
 
 func (j evaluator) key(fp string) Key { return j.evaluate(summarize(j.s, j.slot, fp)) }
 
+// evaluate finds the best backup of one key, and derives the key's status and cause from it.
 func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
 	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing, listed: s.listed}
@@ -295,6 +297,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		}
 
 		e, found := Keys(f.Keys).find(s.mark)
+		// After a failed drill, a backup counts for the key only once another drill has cleared it.
 		if found && !j.lastResort && !tested.Counts(j.s, f.node, f.Index) {
 			failed = failed || slices.Contains(s.current, e)
 			continue
@@ -315,6 +318,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		}
 	}
 
+	// A file of a removed node never counts, but is named if no other backup on another machine has the key.
 	for _, f := range j.unchecked {
 		if _, found := Keys(f.Keys).find(s.mark); found && (k.Backup.File == "" || k.Backup.Local) {
 			k.Unchecked = f.file()

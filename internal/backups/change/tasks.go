@@ -35,7 +35,7 @@ const (
 // A survey finds the tasks of the last change, or with ahead those of one that has not happened yet.
 type survey struct {
 	*fsm.State
-	offline []string
+	offline []string // the nodes that do not answer
 	ahead   bool
 }
 
@@ -95,6 +95,8 @@ func suffices(status catalog.Status, c catalog.Coverage) bool {
 	return status == catalog.Good || (status == catalog.Local && !c.Remote)
 }
 
+// drilled reports whether a drill has passed with the current recovery code and cards. If new backups have keys, it must have verified at
+// least one.
 func (s survey) drilled(c catalog.Coverage) bool {
 	hasKeys := slices.ContainsFunc(c.Keys, func(k catalog.Key) bool { return k.Restorable() && !k.Earlier })
 	return slices.ContainsFunc(s.Backup.Drills, func(d fsm.Drill) bool {

@@ -93,8 +93,8 @@ const (
 // A rule derives one item.
 type rule struct {
 	name, title string
-	done        string // the summary when nothing is left
-	left        func(inputs) (tasks []Task, summary string)
+	done        string                                      // the summary when nothing is left
+	left        func(inputs) (tasks []Task, summary string) // returns the remaining tasks, and the summary while there are any
 }
 
 var rules = []rule{
@@ -171,8 +171,8 @@ func (i Item) Needs(n Need) bool {
 // inputs holds the inputs from which the items are derived.
 type inputs struct {
 	s       *fsm.State
-	after   *fsm.Restored
-	running []string
+	after   *fsm.Restored // what the restore has recorded about the lost cluster
+	running []string      // the PKCS#11 modules that respond on this node
 }
 
 func dismissalsOf(all []fsm.Dismissal, item string) []fsm.Dismissal {

@@ -13,6 +13,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// Each method here that returns tasks and a summary derives one item of the checklist; see rules. The lost cluster is the one whose backup was
+// restored.
+
 // lostSlots returns the slots of the lost cluster that have not been removed since, by label.
 func (f inputs) lostSlots() (list []fsm.LostSlot) {
 	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
@@ -124,6 +127,7 @@ func (f inputs) keys() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "key", "not restored")
 }
 
+// restoreMethod returns how a missing key can be brought back, and the advice for the user.
 func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	for _, inv := range f.s.Keys[slot] {
 		if _, had := inv.Keys[fp]; had {

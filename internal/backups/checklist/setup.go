@@ -41,7 +41,7 @@ var protectors = map[string]struct {
 func (f inputs) protection() (tasks []Task, summary string) {
 	members := slices.Sorted(maps.Keys(f.s.Nodes))
 	before := f.after.Setup.Protectors
-	had := func(node string) int { return protectors[before[node]].strength }
+	had := func(node string) int { return protectors[before[node]].strength } // the strength of protection on the lost node
 	has := func(node string) int { return protectors[f.s.Nodes[node].Protector].strength }
 	absent := slices.DeleteFunc(slices.Sorted(maps.Keys(before)), func(node string) bool { return slices.Contains(members, node) })
 	slices.SortStableFunc(absent, func(a, b string) int { return had(b) - had(a) })
@@ -130,7 +130,7 @@ func (f inputs) recipients() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "recipient", "not getting notifications")
 }
 
-// crls has the lists of the keys that are back. The item of the keys waits for the others.
+// crls lists the CRLs that wait for a confirmation. It covers only keys that are restored: the item for keys covers the others.
 func (f inputs) crls() (tasks []Task, summary string) {
 	for _, l := range f.s.ActiveCRLs() {
 		if f.s.Unconfirmed(l) {

@@ -19,7 +19,8 @@ type inspected struct {
 	*restore.Contents
 }
 
-// chooseBase returns the backup with the latest state, and the newest one of the node whose HSM this machine has. Each may be zero.
+// chooseBase returns base, the backup with the latest state, from which the cluster is restored. own is the newest backup of the lost node
+// whose HSM this machine has. Either may be zero.
 func (f *Flow) chooseBase(ctx context.Context, list []*file, p *Plan) (base, own inspected, err error) {
 	seen := map[string]bool{}
 	unusable := map[*file]error{}

@@ -28,13 +28,13 @@ const lifetime = 2 * time.Hour
 type Flow struct {
 	node  Node
 	files fileSet
-	wake  chan struct{}
+	wake  chan struct{} // tells Run that files, codes or answers have changed
 
 	planning sync.Mutex
 	plan     *Plan // the last one
 
 	mu      sync.Mutex
-	member  *Member
+	member  *Member // nil until the node belongs to a cluster
 	session session
 	busy    []Step // what is running now
 	started int    // counts the steps that have begun
@@ -50,7 +50,7 @@ type Node struct {
 	Module    func(name string) (*hsm.Module, error)
 }
 
-// Member holds the parts whose actions the flow takes.
+// Member holds the services that the flow calls once the node belongs to the restored cluster.
 type Member struct {
 	*acts.Host
 	Slots     *slots.Slots
@@ -67,10 +67,10 @@ type session struct {
 	end   *time.Timer
 	codes map[string]*backup.Code // recovery codes, by digest
 
-	actor     fsm.Actor // for whom the flow acts; zero until somebody continues it
-	slotCodes map[string][]byte
-	module    string
-	outdated  bool
+	actor     fsm.Actor         // for whom the flow acts; zero until somebody continues it
+	slotCodes map[string][]byte // authentication codes, by slot
+	module    string            // see Answers.Module
+	outdated  bool              // see Answers.Outdated
 
 	attempts map[task]attempt
 	open     *opening
@@ -267,7 +267,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 	return nil
 }
 
-// changed follows new files, codes and answers.
+// changed discards the plan and wakes Run, after files, codes or answers have changed.
 func (f *Flow) changed() {
 	f.planning.Lock()
 	f.plan = nil

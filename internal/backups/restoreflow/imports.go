@@ -14,7 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// An opening is a backup key for which smart cards were asked. A person has one at a time, and another would need the cards again.
+// An opening is a backup key for which the flow has asked for smart cards. A person can have only one at a time: opening another backup key
+// would end it, and its cards would be needed again.
 type opening struct {
 	id     string // of the restore.Opened
 	action Action
@@ -22,6 +23,7 @@ type opening struct {
 	slots  []string
 }
 
+// covers reports whether the opening was made for a step. o may be nil.
 func (o *opening) covers(s Step) bool {
 	return o != nil && s.Action == o.action && s.from == o.from && slices.Contains(o.slots, s.Slot)
 }
@@ -191,7 +193,8 @@ func (r *round) openFile(ctx context.Context, step Step, slots []string) (restor
 	return r.m.Restores.Open(ctx, r.actor, from, size, r.f.code(step.from.Domain), slots...)
 }
 
-// restore imports the keys in results, and fills in what it learns about each. Its error is about the others.
+// restore imports the keys that results lists, and stores the outcome for each key there. The error applies to the keys that are left without
+// an outcome.
 func (r *round) restore(ctx context.Context, opened restore.Opened, results map[slotKey]attempt) error {
 	wanted := func(slot, fp string) bool { _, is := results[slotKey{slot, fp}]; return is }
 	jobs, err := r.m.Restores.Restore(ctx, r.actor, restore.Choice{ID: opened.ID, Outdated: r.outdated, Only: wanted})

@@ -50,7 +50,7 @@ type round struct {
 	s *fsm.State
 
 	session
-	unlocked bool
+	unlocked bool     // a recovery code has been entered
 	entered  []string // the slots with an authentication code
 	busy     []Step
 	started  int
@@ -180,7 +180,7 @@ func (r *round) withSlotCode(label string, use func(code []byte) error) error {
 	return err
 }
 
-// after applies the last attempt to a step.
+// after returns a step with the state that follows from a, the last attempt at it: waiting for approval, failed, or still working.
 func (r *round) after(step Step, a attempt) Step {
 	if a.approval != "" && step.State == Pending {
 		switch request, err := r.m.Approvals.Get(r.actor, a.approval); {

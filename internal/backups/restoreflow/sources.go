@@ -26,7 +26,7 @@ type source struct {
 	file     *file // nil if no file that could be opened has it
 	outdated bool  // that file has earlier names or certificates
 	closed   *file // the newest file with keys of its slot that could not be opened
-	why      error // of closed
+	why      error // why closed could not be opened
 }
 
 func (k source) name() string { return cmp.Or(k.Label, acts.Short(k.Fingerprint)) }

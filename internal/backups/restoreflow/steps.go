@@ -17,7 +17,8 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// This file has the steps that prepare a token for its keys.
+// This file has the steps that prepare a token for its keys. A vacancy is the place of a lost token in a slot, with the settings that the
+// token had.
 
 const newerSlot = "The slot is newer than the restored settings. Create it with its protections, and it gets its keys."
 
@@ -81,9 +82,11 @@ func (r *round) belongsHere(ctx context.Context, slot fsm.Slot) bool {
 		serial, _ := r.f.existingToken(ctx, after.Slots[slot.Label].Module, slot.Label)
 		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial == serial })
 	}
+	// The node takes a vacancy if it was its own, if the node is new, or if the slot was on all nodes of the lost cluster.
 	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)
 }
 
+// next returns the first step that this node's token in a slot still needs. missing are the slot's keys that no node has yet.
 func (r *round) next(ctx context.Context, slot fsm.Slot, missing []source) Step {
 	label := slot.Label
 	me := r.m.Name()
@@ -126,7 +129,7 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 	})
 }
 
-// createStep gives the slot a token with the mode of the lost one. It takes a token that already has the label.
+// createStep gives the slot a token with the mode of the lost one. If the HSM already has a token with the slot's label, it uses that.
 func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source) Step {
 	was, vacant := slot.Vacancy(r.m.Name())
 	lost := r.s.Backup.After.Slots[slot.Label]
@@ -210,7 +213,8 @@ func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 	return err
 }
 
-// neededKey returns a wrapping key that missing keys need, unless the slot has a device of its family. Otherwise it returns that of the slot.
+// neededKey returns a wrapping key that missing keys need and for whose family the slot has no device yet, and true. If there is none, it
+// returns the current wrapping key of the slot, and false.
 func neededKey(slot fsm.Slot, missing []source) (k fsm.WrappingKey, needed bool) {
 	seats := slices.Collect(maps.Values(slot.Seats))
 	for _, from := range missing {
@@ -284,7 +288,8 @@ func (r *round) shareStep(slot fsm.Slot, here slots.View) Step {
 	return waiting(Share, Person, who)
 }
 
-// domainStep never uses the recovery code together with an SO PIN that a person knows, because they could then take the keys.
+// domainStep returns the step that lets the token join the slot's key domain, or that first relocks the domain. It never uses the recovery
+// code together with an SO PIN that a person knows, because that person could then take the keys.
 func (r *round) domainStep(slot fsm.Slot) Step {
 	v, _ := r.m.Domains.View(r.s, slot.Label) // the slot exists
 	action := Join
@@ -339,8 +344,8 @@ func (r *round) lastStep(slot fsm.Slot) Step {
 	}
 
 	me := r.m.Name()
-	lacking := map[string]bool{}
-	fixed := map[string]bool{}
+	lacking := map[string]bool{} // keys of other nodes that can still be copied here
+	fixed := map[string]bool{}   // keys of other nodes that are not extractable
 	own := r.s.Keys[slot.Label][me]
 	for _, other := range r.s.Keys[slot.Label] {
 		for fp, h := range other.Keys {

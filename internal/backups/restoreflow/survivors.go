@@ -18,7 +18,8 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// A further node may have the HSM of the lost node with its name. That node's last backup names the tokens, and has their stored codes.
+// A node that joins the restored cluster may have the surviving HSM of the lost node with the same name. It then takes the tokens there back
+// instead of creating new ones. The lost node's last backup names those tokens, and has their stored codes.
 
 // tokensIn returns the tokens of the node that created a file. Their codes are overwritten.
 func (f *Flow) tokensIn(from *file) (_ []slots.Secret, err error) {
@@ -32,7 +33,8 @@ func (f *Flow) tokensIn(from *file) (_ []slots.Secret, err error) {
 	return from.tokens, err
 }
 
-// survivorStep takes back an existing token. It reports whether that may be one of the lost node.
+// survivorStep returns the step that takes back the existing token in n. It reports false if no backup suggests that the token belonged to the
+// lost node.
 func (r *round) survivorStep(n slots.NewSlot) (Step, bool) {
 	first := true
 	for _, from := range r.files {
@@ -86,7 +88,8 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 	})
 }
 
-// attemptName identifies the code of a token. Without the recovery code, it does not help to guess that.
+// attemptName names the attempt to use the code in t on its token. It is an HMAC under the recovery code, so the name does not help anyone to
+// guess the token's code.
 func attemptName(recovery *backup.Code, t slots.Secret) string {
 	key := recovery.Text()
 	defer clear(key)
@@ -96,7 +99,8 @@ func attemptName(recovery *backup.Code, t slots.Secret) string {
 	return fmt.Sprintf("%x", mac.Sum(nil))
 }
 
-// tryOnce keeps a code from a backup from reaching a token that may have refused it, also after a restart.
+// tryOnce calls try, unless an earlier attempt with that name was refused or interrupted. A file records the attempt, so that a token does not
+// get the same wrong code twice, even after a restart.
 func (s *fileSet) tryOnce(name string, try func() error) error {
 	mark := filepath.Join(s.dir(), name+".tried")
 	if _, err := os.Stat(mark); err == nil {
