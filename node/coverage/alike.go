@@ -13,20 +13,23 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Most keys are identical on all nodes that hold them, and most have the same holders. The results for those nodes and the
-// unavailable ones are then the same for all of these keys, so a Cache computes them once, and the keys share their maps.
+// This file is the fast comparison that a Cache uses. Most keys are identical on all nodes that hold them (their holders), and most keys have
+// the same holders. Such keys have the same result on the holders and on unavailable nodes, so a pattern computes that result once, and the
+// keys share its maps.
 
 // A keyRow holds the results that depend only on the copies of a key.
 type keyRow struct {
-	KeyCoverage                        // as add leaves it, with its obstacle and without Holders
-	holders      unique.Handle[string] // their names, with a zero byte between them
-	unidentified bool                  // on one of them
+	KeyCoverage                        // the fields that KeyCoverage.add sets, and the obstacle; Holders is nil
+	holders      unique.Handle[string] // the names of the holders, with a zero byte between them
+	unidentified bool                  // some holder's copy is not fsm.Held.Identified
 }
 
+// newKeyTable returns a table that merges the copies of each key into one row, and sorts the rows by name.
 func newKeyTable() *keycache.Table[keyRow] {
 	return &keycache.Table[keyRow]{
 		Add: func(s *keyRow, node string, h fsm.Held) {
-			if len(s.Holders) == 0 || s.obstacle != "" { // as obstacleOf
+			// As in obstacleOf, the key has an obstacle only if every copy has one.
+			if len(s.Holders) == 0 || s.obstacle != "" {
 				s.obstacle = h.Obstacle
 			}
 			s.unidentified = s.unidentified || !h.Identified()
@@ -47,7 +50,7 @@ func compareNames(a, b *KeyName) int {
 	return cmp.Or(strings.Compare(a.ID, b.ID), strings.Compare(a.Fingerprint, b.Fingerprint))
 }
 
-// compare is slotCoverage for a Cache.
+// compare computes the coverage of the slot again. The result equals that of slotCoverage.
 func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 	c := compareSlot(s.from.state, s.from.slot, answers, nil, now)
 	rows := s.table.Rows(c.held)
@@ -74,6 +77,8 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 		*k = row.KeyCoverage
 		k.Slot = c.slot.Label
 		k.Holders = p.holders
+		// A pattern can describe a key whose copies are alike and identified, and that is not being deleted. Other keys get the full
+		// comparison. The first key that needs it, or that an available node lacks, calls prepare, which sets s.until.
 		usual := !k.unlike && !row.unidentified && !deleted[k.Key.Fingerprint]
 		if s.until.IsZero() && (!usual || p.lacking) {
 			s.prepare(&c)
@@ -92,6 +97,7 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 		k.presences, renamed = presencesOf(k.Nodes), renamed || k.Key != row.Key
 	}
 
+	// The full comparison gives a key its current names, which may differ from those by which the rows were sorted.
 	if renamed {
 		slices.SortFunc(s.list, func(a, b KeyCoverage) int { return compareNames(&a.Key, &b.Key) })
 	}
@@ -140,7 +146,7 @@ func deletedKeys(held map[string]fsm.Inventory) map[string]bool {
 // A pattern fills in the nodes of keys that are identified and alike on the same holders.
 type pattern struct {
 	holders []string
-	alone   bool
+	alone   bool // see KeyCoverage.Alone
 	lacking bool // an available node lacks the keys
 
 	cells []cell // the nodes where the keys are not present, with the previous key's values
@@ -159,12 +165,13 @@ type cell struct {
 	why      string
 	since    time.Time
 
-	available bool // presence and why depend on the key
-	dated     bool // since depends on the key
-	noSlot    bool // why depends on whether the key is settled
-	settled   bool
+	available bool // the node can list its keys, so presence and why depend on the key
+	dated     bool // no outage explains the absence, so since depends on the key
+	noSlot    bool // the node does not have the slot, so why depends on whether the key is settled
+	settled   bool // KeyCoverage.settled of the key for which why was written
 }
 
+// pattern returns the pattern for the keys that exactly these sorted nodes hold.
 func (c *comparison) pattern(holders []string) *pattern {
 	p := &pattern{holders: holders, alone: c.alone(working(holders, c.unusable)), nodes: make(map[string]Presence, len(c.state.Nodes))}
 	for node := range c.state.Nodes {

@@ -11,6 +11,7 @@ import (
 // A node that has a key can still be behind: it may lack certificates, or names that were changed on another node.
 
 // behind finds the copies that a package could bring up to date, and the time of the last change that counts for each.
+// prints are the fingerprints of the keys to check.
 func (w *wayfinder) behind(prints []string) map[fsm.Pair]time.Time {
 	lacking := map[fsm.Pair]time.Time{}
 	for _, fp := range prints {
@@ -32,7 +33,9 @@ func (w *wayfinder) behind(prints []string) map[fsm.Pair]time.Time {
 	return lacking
 }
 
-// follows reports whether a copy has changes to follow. Of nodes that see one token, a later report counts.
+// follows reports whether a node's copy lacks changes that a package can bring. If another node sees the same certificates and has reported
+// them as current, no earlier than this node, that report wins. Copies without an entry (the versioned list of a key's names and objects) are
+// left to behindInProtocol3.
 func (w *wayfinder) follows(node, fp string) bool {
 	mine := w.held[node].Keys[fp]
 	current := func(node string) bool {
@@ -42,7 +45,7 @@ func (w *wayfinder) follows(node, fp string) bool {
 	return !mine.Entry.IsZero() && mine.Identified() && !current(node) && !slices.ContainsFunc(w.sameCerts[node], current)
 }
 
-// helps reports whether a package from one node would bring a copy on another closer to the goal.
+// helps reports whether a package from one node would bring the copy on another closer to the current names and certificates.
 func (w *wayfinder) helps(from, to, fp string) bool {
 	if mine := w.held[to].Keys[fp]; mine.Entry.IsZero() {
 		return mine.Behind(w.offered(from, fp))
@@ -70,4 +73,5 @@ func originFirst(a, b fsm.Held) int {
 	return a.CertsSince.Compare(b.CertsSince)
 }
 
+// Latest returns the latest of the times. It needs at least one.
 func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -25,6 +25,7 @@ type Cache struct {
 	revision uint64
 }
 
+// A cachedSlot is the last result for one slot, with the inputs from which it was computed.
 type cachedSlot struct {
 	table  *keycache.Table[keyRow]
 	census *Census // nil until a key was not alike on all nodes
@@ -45,6 +46,8 @@ type inputs struct {
 	offline  map[string]time.Time   // by node: when it last answered
 }
 
+// same reports whether the inputs a give the same coverage as the earlier inputs b. States share the maps that have not changed, so cow.Same
+// compares maps by identity.
 func (a inputs) same(b inputs) bool {
 	if b.state == nil || !maps.EqualFunc(a.offline, b.offline, time.Time.Equal) {
 		return false
@@ -76,6 +79,7 @@ func (c *Cache) Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) (li
 
 	before := len(c.slots)
 	maps.DeleteFunc(c.slots, func(label string, _ *cachedSlot) bool { _, exists := s.Slots[label]; return !exists })
+	// outdated means that the joined list must be rebuilt, and differs that a page would show something else.
 	outdated := c.list == nil || len(c.slots) < before
 	differs := len(c.slots) < before
 	for label, slot := range s.Slots {
@@ -86,6 +90,7 @@ func (c *Cache) Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) (li
 		}
 
 		from := inputs{s, slot, s.Keys[label], packages[label], offline}
+		// A result that depends on the time is valid only from made to until, so it also ends if the clock is set back.
 		current := from.same(cached.from) && (cached.until.IsZero() || (!now.Before(cached.made) && now.Before(cached.until)))
 		cached.from = from // in any case, so that no earlier state stays in memory
 		if !current {

@@ -26,13 +26,13 @@ type Census struct {
 // A keyHolders lists the holders of one key.
 type keyHolders struct {
 	nodes  []string // in order
-	names  []name   // that it has on some of them
+	names  []name   // the IDs and labels that the key has on any of these nodes
 	differ bool     // not all have the same names and certificates stored with it
 
 	unhindered []string // the nodes whose copy has no obstacle, the earliest first; nil until it is needed
 }
 
-// A name is a CKA_ID or a CKA_LABEL.
+// A name is a CKA_ID or a CKA_LABEL. The field what holds "ID" or "label", and the field is holds the value.
 type name struct{ what, is string }
 
 func namesOf(h fsm.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
@@ -96,7 +96,7 @@ func (c *Census) count(node string, now map[string]fsm.Held, changed map[string]
 	}
 }
 
-// A holdersBuilder builds a holding.
+// A holdersBuilder collects the keyHolders of one key. It compares each copy with the first.
 type holdersBuilder struct {
 	keyHolders
 	first copyProfile
@@ -128,6 +128,7 @@ func (c *Census) gaps(nodes []string) iter.Seq2[string, keyHolders] {
 	return func(yield func(string, keyHolders) bool) {
 		all := slices.Equal(nodes, c.nodes)
 		for fp, h := range c.keys {
+			// If nodes are all nodes of the slot, counting the holders is enough. Otherwise a holder may be outside of nodes.
 			if (h.differ || len(h.nodes) < len(nodes) || (!all && !holdAll(h.nodes, nodes))) && !yield(fp, h) {
 				return
 			}

@@ -1,5 +1,7 @@
-// Package coverage computes which node has which key, why others lack it, and what is lost or stays closed when a node
-// fails. It reads the replicated state and the health of the nodes, and changes nothing.
+// Package coverage computes which node has which key, why others lack it, and what is lost or stays closed when a node fails. It reads the
+// replicated state and the health of the nodes, and changes nothing. A seat is the token that one node has in a slot, and its inventory lists
+// the keys that the node has reported there. A holder is a node that has a key. An obstacle is a reason why a key cannot leave its token. A
+// way is the state of copying a key to one node.
 package coverage
 
 import (
@@ -144,15 +146,16 @@ type comparison struct {
 	found   map[conflictQuery]string // cached results of otherKey
 
 	same   Tokens
-	groups [][]string // of same
+	groups [][]string // same.Groups()
 
 	unusable []string // nodes whose tokens do not count
 
-	reports *entries.Slot
+	reports *entries.Slot    // compares the names and certificates of the copies
 	ways    map[fsm.Pair]Way // where keys are copied automatically
 	now     time.Time
 }
 
+// compareSlot prepares the comparison of a slot's keys. The ways are added by findWays.
 func compareSlot(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
@@ -167,6 +170,7 @@ type conflictQuery struct {
 	shareable     bool // the name is the label of a key that may share it
 }
 
+// slotCoverage returns the coverage of all keys of a slot, in no particular order.
 func slotCoverage(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {
 	held := s.Keys[slot.Label]
 	keys := map[string]*KeyCoverage{}
@@ -209,6 +213,7 @@ func OneKey(s *fsm.State, slot fsm.Slot, fp string, seen func(string) acts.Seen,
 	}
 
 	compare := compareSlot(s, slot, answers, namedLike(held, c.Key), now)
+	// A key that is alike on all nodes of the slot has no ways, so the census is not needed.
 	if len(c.Holders) < len(slot.Seats) || c.unlike {
 		compare.findWays(NewCensus())
 	}
@@ -354,8 +359,10 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 			changed = Latest(changed, c.held[holder].Keys[k.Key.Fingerprint].StoredSince)
 		}
 		return Latest(changed, c.held[node].Keys[k.Key.Fingerprint].Since)
+	// A removed key is only Missing on a node that shares its token with the node on which users decide about the removal.
 	case p == Removed || (p == Missing && removed):
 		return gone.At
+	// Another node lists the key on the same token, and this one does not: see unlisted.
 	case other != "" && (p == Missing || (p == Unknown && seat.State == fsm.Active)):
 		return c.held[other].Keys[k.Key.Fingerprint].Since
 	case ok && p == Unknown:

@@ -40,6 +40,7 @@ func ProtectionOf(s *fsm.State, label, fingerprint string) *Protection {
 
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		h, has := s.Keys[label][node].Keys[fingerprint]
+		// A sensitive key that is not extractable cannot be taken with or without a domain.
 		if !has || (!h.Extractable && h.Sensitive && !h.Protected) {
 			continue
 		}
@@ -49,6 +50,7 @@ func ProtectionOf(s *fsm.State, label, fingerprint string) *Protection {
 		switch {
 		case !h.Protected:
 			why := ObstacleCode(h.Obstacle)
+			// Stuck must hold for every exposed copy, so the first one starts it.
 			p.Stuck = (p.Stuck || len(p.Exposed) == 0) && h.Sensitive && (why == ObstacleType || why == ObstacleWithheld)
 			p.Exposed = append(p.Exposed, node)
 		case h.Extractable && slot.OutsideDomain(node):

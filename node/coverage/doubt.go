@@ -62,6 +62,7 @@ func (c *comparison) countCopies(k *KeyCoverage) {
 	k.Alone = c.alone(k.Counted())
 }
 
+// alone reports whether the holders have at most one token between them. It is false in a cluster of one node.
 func (c *comparison) alone(holders []string) bool {
 	return (len(holders) == 0 || c.same.One(holders)) && len(c.state.Nodes) > 1
 }

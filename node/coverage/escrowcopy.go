@@ -49,12 +49,14 @@ func InEscrowSince(s *fsm.State, fingerprint string) time.Time {
 	return time.Time{}
 }
 
+// escrowCopy describes a copy that has a verdict, and names the first node whose check supports that verdict.
 func escrowCopy(s *fsm.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCopy {
 	if state == fsm.EscrowUnverified {
 		return EscrowCopy{State: state, Needs: verifierNeeded(s, e)}
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Checks)) {
 		check := e.Checks[node]
+		// The check must agree with the verdict. A verified copy needs the check of another node than the one that created it.
 		if (check.Problem == "") == state.Good() && (state != fsm.EscrowVerified || node != e.Node) {
 			return EscrowCopy{State: state, Node: node, Time: check.Time, Problem: check.Problem}
 		}
@@ -71,6 +73,7 @@ func CanVerify(s *fsm.State, e fsm.Escrowed, node string) bool {
 func verifierNeeded(s *fsm.State, e fsm.Escrowed) string {
 	nodes := s.EscrowVerifiers(e.Master)
 	master := s.Escrow.Masters[e.Master]
+	// The node that created the copy is worth waiting for only if it is the only verifier and has not checked the copy yet.
 	if _, said := e.Checks[e.Node]; said || len(nodes) > 1 {
 		nodes = slices.DeleteFunc(nodes, func(node string) bool { return node == e.Node })
 	}

@@ -23,6 +23,7 @@ func Groups(list []KeyCoverage) (groups []Group) {
 	at := 0
 	for i := range list {
 		k := &list[i]
+		// Only a Cache sets presences and shares maps. An obstacle or an acceptance belongs to one key, which then is a group of its own.
 		if k.presences == 0 || !k.unhindered || k.Accepted != nil {
 			groups = append(groups, Group{k, 1})
 			continue

@@ -10,6 +10,7 @@ import (
 // Idle reports whether a node has nothing to send, because each of its keys is alike on all other nodes or in transit to them.
 // That holds for most nodes while a slot is copied, and is much cheaper to find out than all ways. If it reports false, Ways decides.
 // answered reports whether such a transit ends soon without a change of the state: the receiver has answered, but not listed the key.
+// A transit is a package that has been created for a node, and whose keys that node does not list yet.
 func (c *Census) Idle(s *fsm.State, label, sender string, now time.Time) (idle, answered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -54,6 +54,7 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 		}
 	}
 
+	// The key is shown under the names of its best copy: one without faults or deletions, or else one whose names are current.
 	rank := func(node string) int {
 		if f := found[node]; f.names {
 			return 2
@@ -72,11 +73,13 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 // faults compares one copy with the others. crowded are the nodes on which the key has more objects than are copied.
 func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f faults) {
 	mine := c.held[node].Keys[k.Key.Fingerprint]
+	// An entry is the versioned list of a copy's names and objects. Nodes report none before protocol 4.
 	if mine.Entry.IsZero() {
 		return c.faultsInProtocol3(k, node)
 	}
 
 	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
+		// The certificate was not deleted on purpose: it is still on the token, under an ID that no key has.
 		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
 			f.words = append(f.words, describeObject(d)+" does not have the ID of the key")
 			f.remedy = "Give it that ID there, or import it again with keyferry keys import-certificate"

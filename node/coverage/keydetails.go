@@ -151,6 +151,7 @@ func HasName(h fsm.Held, name string) bool {
 	return h.Label == name || h.ID == low || h.Fingerprint == low || (len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low))
 }
 
+// FindKey returns the fingerprint of the one key of a slot that has a name, as HasName defines it.
 func FindKey(s *fsm.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
 		return "", refuse(fsm.NotFound, "there is no slot %q", slot)

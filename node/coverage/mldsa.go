@@ -37,6 +37,8 @@ func CannotReceive(s *fsm.State, slot, node, typ string) string {
 }
 
 // Unable reports whether a node is sent no key of a type for as long as it has its HSM.
+// It is false while the cause may be another one: the token has no key to receive with or is not tested yet, or older programs run. It is also
+// false if the HSMs copy keys themselves.
 func Unable(s *fsm.State, slot, node, typ string) bool {
 	seat, seated := s.Slots[slot].Seats[node]
 	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != fsm.ByDevice &&

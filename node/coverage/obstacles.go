@@ -38,9 +38,9 @@ const ProtocolObstacles = 3
 // An obstacleText describes an obstacle to users, with the remedy if there is one.
 type obstacleText struct {
 	text      string
-	more      string // what follows it after a colon; only this may name a key
+	more      string // details or a remedy, shown after text and a colon; only this part may name a key
 	legacy    string // the sentence of protocol 2
-	permanent bool   // it is permanent; others end with an upgrade, or with a change on the token
+	permanent bool   // the obstacle never ends; others end with an upgrade, or with a change on the token
 }
 
 var obstacles = map[string]obstacleText{
@@ -154,6 +154,7 @@ func ObstacleBefore(s string) string {
 
 var doubtPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)
 
+// withValue puts the value of an obstacle in place of the %s in text. The number of a doubt is replaced by its description.
 func withValue(text, code, value string) string {
 	if m := doubtPattern.FindStringSubmatch(value); m != nil && code == ObstacleDoubt {
 		d := hsm.Doubt{Detail: m[2]}

@@ -156,9 +156,12 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 
 	for _, other := range list {
 		h, there := c.held[node].Keys[other]
+		// Skip a key that the node lacks, that sorts after the one already found, that has the name only on other nodes, or that may share the
+		// label.
 		if names := namesOf(h); !there || (first != "" && other >= first) || !slices.Contains(names[:], n) || (asked.shareable && h.MayShareLabel()) {
 			continue
 		}
+		// A holder of k that also has the other key shows that both are intended, unless the other key got its name on node later.
 		if !slices.ContainsFunc(k.Holders, func(holder string) bool {
 			beside, both := c.held[holder].Keys[other]
 			return both && !entries.NamedLater(h, beside, n.what)

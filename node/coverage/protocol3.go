@@ -8,8 +8,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// This file is for copies without an entry: while some node still speaks protocol 3, the last change to a key counts as a whole.
-// Package reconcile replaces it.
+// This file compares copies that have no entry, which is the versioned list of a key's names and objects. Nodes report none while some node
+// still speaks protocol 3. The last change to a key then counts as a whole. Package reconcile compares copies with entries.
 
 // Removals are the certificates of one key that were removed on some node, by digest. Each has the time of the last change to
 // the key on that node, or zero if other nodes do not follow the removal.
@@ -21,7 +21,9 @@ func RemovalsOf(held map[string]fsm.Inventory, fp string) Removals {
 	for _, inv := range held {
 		h := inv.Keys[fp]
 		var at time.Time
-		if h.Certs != "" || !inv.Bared[fp].IsZero() { // replaced, or deletions follow
+		// Other nodes follow a removal if the key still has certificates there, so that it was a replacement, or if the deletion of its
+		// certificates is set to spread.
+		if h.Certs != "" || !inv.Bared[fp].IsZero() {
 			at = h.StoredSince
 		}
 		for _, digest := range h.CertsGone.List() {

@@ -28,6 +28,7 @@ type KnownTokens struct {
 	same  Tokens
 }
 
+// Of returns SameTokens(slot), which it computes again only if the seats or the mode of synchronization have changed.
 func (k *KnownTokens) Of(slot fsm.Slot) Tokens {
 	if !cow.Same(k.seats, slot.Seats) || k.mode != slot.Sync.Mode {
 		k.same = SameTokens(slot)
@@ -157,6 +158,7 @@ func Destructions(s *fsm.State) []fsm.Destruction {
 	for i, d := range list {
 		slot := s.Slots[d.Slot]
 		held := s.Keys[d.Slot]
+		// If all nodes or none have reported the destruction, there is no report to pass on.
 		if d.Open() == 0 || d.Open() == len(d.Nodes) {
 			continue
 		}

@@ -168,6 +168,7 @@ func Gaps(slot fsm.Slot) (gaps []Gap) {
 		return nil
 	}
 
+	// Group the nodes by what decides their scheme, and clear the other fields. One node then stands for its group.
 	alike := map[fsm.Wrapping][]string{} // nodes whose HSMs do the same
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		w := slot.Seats[node].Wrapping
@@ -184,6 +185,7 @@ func Gaps(slot fsm.Slot) (gaps []Gap) {
 
 	groups := slices.SortedFunc(maps.Values(alike), func(a, b []string) int { return strings.Compare(a[0], b[0]) })
 	for _, from := range groups {
+		// Search breadth-first for the groups that keys can reach, directly or through others.
 		reached := [][]string{from}
 		for i := 0; i < len(reached); i++ {
 			for _, to := range groups {

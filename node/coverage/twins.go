@@ -16,8 +16,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// The attributes of a key are compared with the package at import, and from then on between the nodes that hold it, since
-// other programs can change them.
+// This file encodes and compares the attributes of a key's copies. They are compared with the package at import, and from then on between the
+// nodes that hold the key, since other programs can change them.
 
 // Traits encodes the attributes for which fsm.Held has no field: a letter for each, and its value. The replicated state
 // has them for each key on each node, so they are short, such as "u1 p4 b~ e~ k0". Usages are the bits of hsm.Usage, dates

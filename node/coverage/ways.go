@@ -12,6 +12,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// This file decides, for each key that a node lacks, whether the key is copied now, who sends it, or what prevents that. The result is a Way.
+// A trip (fsm.Trip) is the history of the packages for one key and node. A release is a person's permission to copy a key to a node.
+// Throughout, fp is a fingerprint, and prints is a list of them.
+
 // A Way is the state of copying a key, or its certificates, to a node that lacks it.
 type Way struct {
 	Key     string    `json:"key"`  // fingerprint
@@ -117,8 +121,8 @@ type wayfinder struct {
 	trips   fsm.Trips
 	reports *entries.Slot
 	compare comparison
-	keys    map[string]keyHolders // by fingerprint
-	same    Tokens
+	keys    map[string]keyHolders  // by fingerprint
+	same    Tokens                 // the nodes that see the same token
 	mixed   bool                   // see mixedSchemes
 	certs   map[fsm.Pair]time.Time // see behind
 	waiting map[string]int         // by node: packages that are on their way there
@@ -173,6 +177,7 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 		list = append(list, way)
 	}
 
+	// If more keys are due than the policy lets go at once, all of them wait for a release.
 	if w.policy.Most == 0 || free <= w.policy.Most {
 		return list
 	}
@@ -238,7 +243,7 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 		}
 	}
 
-	if has { // the list is its own then
+	if has { // senders returns a shared list only for a missing key, so this one may be sorted
 		slices.SortStableFunc(way.Senders, func(a, b string) int { return originFirst(w.held[a].Keys[fp], w.held[b].Keys[fp]) })
 	}
 
@@ -314,9 +319,10 @@ func (w *wayfinder) pendingDeletion(fp, node string) *Deletion {
 	return DeletionOf(w.s, w.slot.Label, fp)
 }
 
-// senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no
-// rule excludes. The one that had it first comes first.
+// senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no rule excludes. The one
+// that had it first comes first. mine is the receiver's copy, and zero if it lacks the key. If there is no sender, why gives the reason.
 func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why string) {
+	// In the usual case, nothing depends on the receiver: it lacks the whole key, trusts all nodes, and all HSMs use one scheme.
 	if able := w.ableSenders(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
 	}
@@ -329,12 +335,13 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 		return nil, "no other node has what it lacks"
 	}
 
+	// These record why holders were passed over, so that the most useful reason can be given if none is left.
 	var closed []string
-	trusted := false
-	waits := ""
+	trusted := false // a trusted holder was passed over
+	waits := ""      // a holder whose token is not admitted to the slot yet
+	high := ""       // a holder whose token has a higher security level than the receiver's
+	apart := ""      // a holder that has no wrapping scheme in common with the receiver
 
-	high := ""
-	apart := ""
 	for _, node := range holders {
 		h := w.held[node].Keys[fp]
 		switch {
@@ -420,6 +427,7 @@ func (w *wayfinder) trustsAll(to string) bool {
 	return all
 }
 
+// sortBySince sorts holders by when they first reported the key.
 func (w *wayfinder) sortBySince(fp string, nodes []string) {
 	type holder struct {
 		node  string

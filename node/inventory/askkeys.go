@@ -69,6 +69,7 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 		d.Problem = err.Error()
 	}
 
+	// Beside is the list of the certificates that are stored with the key. Spread adds those that only other nodes have.
 	for _, c := range certs[:min(len(certs), coverage.MostCertificates)] {
 		d.Beside = append(d.Beside, coverage.Describe(c, key))
 	}
@@ -116,6 +117,7 @@ func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 		last = &listing{}
 	}
 
+	// The token reports Unchanged if its objects are still those of last.Generation, so the last listing is still right.
 	o, err := token.Objects(ctx, last.Generation, false)
 	if err != nil || o.Unchanged {
 		return last, err
@@ -190,7 +192,8 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 	defer k.waiters.Add(-1)
 
-	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active { // the key may have been created just now
+	// A program may have created the keys a moment ago. If the slot is open here, scan its token now instead of waiting for the next round.
+	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active {
 		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
@@ -222,8 +225,9 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 }
 
-// rest waits until pause fires, or until the keys in r that had too few copies in the state before have enough. The second condition
-// matters in a slot with many keys, where the pause is longer than a copy takes.
+// rest waits between two checks of AllReady, until pause fires or ctx ends. r is the result of the last check, which used the state before. If
+// a key had too few copies then, rest also returns as soon as all keys have enough: in a slot with many keys, the pause is longer than a copy
+// takes.
 func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.State, r coverage.Readinesses) {
 	lacking := func(s *fsm.State) bool {
 		return slices.ContainsFunc(r.Keys, func(key coverage.Readiness) bool {
@@ -262,6 +266,7 @@ func (k *Keys) Accept(ctx context.Context, actor fsm.Actor, slot, fingerprint, r
 	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
 	accept := &fsm.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
 		NoBackup: backup == fsm.BackupNone, Backup: backup}
+	// Spare clears the fields that a node with an older program could not read: here, the two about backups.
 	s.Spare(accept)
 	return k.h.Apply(ctx, accept, actor)
 }

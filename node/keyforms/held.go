@@ -18,7 +18,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Held converts a listing to the replicated form of a protocol, by fingerprint. It omits the node's own keys.
+// Held converts the listing of a token to the records that the replicated state keeps of its keys, by fingerprint. It sets only the fields
+// that the cluster's protocol version has, and omits the node's own keys.
 func Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 	return new(Memo).Held(o, protocol)
 }
@@ -31,6 +32,7 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 	}
 	for _, k := range o.Keys {
 		fp := Fingerprint(k)
+		// Take the first object of a key, and replace it by a later one only if it cannot be copied.
 		if first, wanted := keys[fp]; wanted && !identity.IsOwn(k.ID) && (first.Class == "" || Obstacle(first) != "") {
 			keys[fp] = k
 		}
@@ -38,7 +40,8 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 	return keys
 }
 
-// heldOf describes one key with the certificates that go with it.
+// heldOf describes one key. beside are its certificates and their issuers, as Shelf.Of returns them. unkept names the attributes that the
+// module does not preserve.
 func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) fsm.Held {
 	h := fsm.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
@@ -123,6 +126,7 @@ func Obstacle(k hsm.Key) string {
 		return coverage.ObstacleTemplate
 	case k.Filled:
 		return coverage.ObstacleFilled
+	// The two doubts that are left out mean that the public key or the check value is missing, which has its own cases below.
 	case k.Doubt.Code != 0 && k.Doubt.Code != hsm.DoubtPublic && k.Doubt.Code != hsm.DoubtNames:
 		return acts.Line(strings.TrimSpace(fmt.Sprintf("%s: %d %s", coverage.ObstacleDoubt, k.Doubt.Code, k.Doubt.Detail)))
 	case k.AlwaysAuth:
@@ -149,6 +153,7 @@ func ObstacleIn(k hsm.Key, protocol int) string {
 	return why
 }
 
+// tooNew reports whether nodes of a protocol do not know the type of a key.
 func tooNew(k hsm.Key, protocol int) bool {
 	return protocol < fsm.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
 }

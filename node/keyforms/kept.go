@@ -11,6 +11,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
+// Some tokens cannot store certificates. For their keys, the cluster keeps the certificates in the replicated state.
+
 // WithKept returns a listing as it would be if its token stored the certificates that the cluster keeps for it. So purposes, expiry
 // and chains are found as on any other token.
 func WithKept(o hsm.Objects, s *fsm.State, slot string) hsm.Objects {
@@ -32,7 +34,9 @@ func WithKept(o hsm.Objects, s *fsm.State, slot string) hsm.Objects {
 		}
 
 		issuers = append(issuers, r.DER[1:]...)
-		if own := OwnCertificate(o, k); own != nil && SHA256(own) != r.Follows && !replaced(s, r.Key, own) { // written later, by Keyferry or another program
+		// A certificate on the token wins if it is neither the one that the kept certificate replaces nor an earlier one: Keyferry or another
+		// program has then written it later.
+		if own := OwnCertificate(o, k); own != nil && SHA256(own) != r.Follows && !replaced(s, r.Key, own) {
 			continue
 		}
 		o.Certificates = slices.DeleteFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })

@@ -23,7 +23,7 @@ type memoEntry struct {
 // heldInputs holds all inputs of heldOf.
 type heldInputs struct {
 	key      hsm.Key
-	beside   []hsm.Certificate
+	beside   []hsm.Certificate // the key's certificates and their issuers
 	unkept   hsm.Unkept
 	protocol int
 }
@@ -64,7 +64,9 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 			h.Astray = Certs(certs)
 		}
 
-		if other, twice := held[h.Fingerprint]; twice { // one of them is described, and copied
+		// The token has several objects of this key. The first one without an obstacle is described and copied, and Extra counts those under
+		// other names. The key is protected only if all of its objects are.
+		if other, twice := held[h.Fingerprint]; twice {
 			extra := other.Extra
 			if protocol >= reconcile.Protocol && (other.ID != h.ID || other.Label != h.Label) {
 				extra++

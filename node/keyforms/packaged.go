@@ -137,6 +137,7 @@ func Label(k syncpkg.Key) string {
 	return k.Label
 }
 
+// Kind returns the type of a key in a package as users see it, such as "EC P-384".
 func Kind(k syncpkg.Key) string {
 	return hsm.Key{Type: k.Type, Curve: k.Curve, Bits: k.Bits}.Kind()
 }

@@ -28,6 +28,7 @@ type Shelf struct {
 	keys      map[string]bool       // public keys of the private keys on the token
 }
 
+// A shelved is a certificate in a Shelf, with its parsed fields.
 type shelved struct {
 	hsm.Certificate
 	*parsed
@@ -102,11 +103,14 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	list := make([]*shelved, 0, 8)
 	for _, c := range s.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
+		// Before ProtocolStored, the ID alone decides. Since then, a certificate that is not for this key needs an ID that is not empty, and
+		// must not be for another key of the token.
 		if s.bySubject == nil || own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
 			list = append(list, c)
 		}
 	}
 
+	// Add the issuers. The list grows during the loop, so their issuers are added, too.
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
 		if list[i].root {
 			continue
