@@ -177,6 +177,7 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 
 	err = i.add(ctx, token, slot, "a key from a file was stored", act, hsm.KeySpec{ID: key.ID, Label: key.Label}, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
+		// Find this out before the import. It decides whether the key may be destroyed again if escrow fails.
 		known := b.Escrow && i.knownBefore(ctx, slot, token, o, key)
 		err := b.unwrap(ctx, token, transport, key)
 		if err == nil && b.Kind != "" {

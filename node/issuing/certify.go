@@ -84,6 +84,7 @@ func (h tokenKey) auditDetail() string {
 	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.actKey().Fingerprint))
 }
 
+// draftOrder checks an order, and returns the key and the unsigned certificate for it.
 func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
@@ -96,6 +97,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
 	}
 
+	// The key signs itself on request, or if no issuer is named and it has either no certificate or a self-signed one.
 	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || (o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned()))}
 	pathLength := 0
 	if d.self {
@@ -104,6 +106,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if d.cert, d.old, err = h.contents(o.Wanted, pathLength); err != nil {
 		return h, nil, err
 	}
+	// A responder's certificate may be self-signed only if it renews one that already was.
 	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
 		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
 			"choose that CA key, or create a request")}
@@ -130,6 +133,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if !d.self && d.cert.OldRoot() { // under another CA it needs the CA extensions
 		d.cert.Extensions = withProfile(d.cert.Extensions, ForCA, NoLimit)
 	}
+	// A renewal gains no key identifier, unless the key becomes a CA.
 	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || (d.cert.IsCA() && !d.old.IsCA())) {
 		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
 	}

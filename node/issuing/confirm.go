@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
+// Importing a certificate can change the purpose of a key, or invalidate what a CA has issued. This file finds such consequences. The import
+// is refused with an Unconfirmed error until the user repeats it with Consent.Confirm.
+
 // Unconfirmed is the error for an import that the user has to confirm.
 type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
@@ -59,7 +62,8 @@ func (h tokenKey) purpose() string {
 	return known
 }
 
-// changesPurpose is fsm.State.ChangesPurpose with the records that only this node has.
+// changesPurpose reports whether kind differs from a purpose that is already settled for the key. It extends fsm.State.ChangesPurpose by the
+// records that only this node has. If those cannot be read, the purpose counts as settled.
 func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	state := i.h.State()
 	settled, _, err := i.records(slot, fingerprint, fsm.KeptPurpose)
@@ -78,6 +82,7 @@ func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
 }
 
 // consequences returns what the user has to confirm before c replaces the key's certificate.
+// earlier says that c is one of the key's own earlier certificates, which is put back.
 func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certificate, earlier bool) (list []string, err error) {
 	fingerprint := keyforms.Fingerprint(h.key)
 	now := i.h.Now()

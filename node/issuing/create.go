@@ -103,6 +103,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		}
 	}
 
+	// This runs within the act, as soon as the key exists.
 	then := func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
 		if n.Kind != "" && !spec.Secret() {
@@ -150,7 +151,8 @@ func (i *Issuing) accept(ctx context.Context, actor fsm.Actor, made Created) {
 	}
 }
 
-// Generate creates a key as an act, under names that no other key of the slot has. A key for which then fails is destroyed again.
+// Generate creates a key as an act, under names that no other key of the slot has. It calls the function then within the act, and destroys the
+// key again if that fails.
 func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec hsm.KeySpec, then afterCreation) (Created, error) {
 	if spec.Label == "" {
 		return Created{}, invalid("enter a label: programs find the key by it")

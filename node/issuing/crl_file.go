@@ -16,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
+// This file reads a file of CRLs for an import, and decides for each list whether it can be taken over. To take a list over means that the
+// lists which Keyferry signs later have its entries and higher numbers.
+
 const (
 	// MaxCRLFile limits a file with revocation lists, in bytes. The longest list fits, also in PEM and UTF-16.
 	MaxCRLFile     = 8 << 20
@@ -69,19 +72,19 @@ func (l foundCRL) String() string {
 	return kind + " of " + formatMinute(l.ThisUpdate)
 }
 
-// A crlFile accounts for each object in a file.
+// A crlFile is the result of reading a file. Each object in it is counted in one of the fields.
 type crlFile struct {
 	lists   []foundCRL // that are taken over, the oldest first
-	leftOut []error    // why other lists of this key are not, or damaged ones
+	leftOut []error    // one reason for each damaged list, and for each list of this key that cannot be taken over
 	foreign []string   // issuers of the lists of other keys
 	others  int        // objects that are no lists
 }
 
-// A crlReader finds the lists of one CA key.
+// A crlReader finds the lists of one CA key. imported is the key's current list if that came from an import, and otherwise nil.
 type crlReader struct {
-	record    fsm.CRL
-	subject   string // of the CA
-	otherName bool   // see Importing
+	record    fsm.CRL // what the cluster knows of the key's lists
+	subject   string  // of the CA
+	otherName bool    // see Importing
 	imported  *foundCRL
 	now       time.Time
 }
@@ -172,6 +175,7 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 
 	for _, e := range list.Entries {
 		revokes := e.Reason >= 0 && e.Reason < len(fsm.RevocationReasons) && fsm.RevocationReasons[e.Reason] != ""
+		// Only a delta list, which has a Base, may release a hold.
 		if !revokes && (e.Reason != fsm.ReasonRelease || list.Base == nil) {
 			return fmt.Sprintf("has the reason code %d for the serial number %.64s, which it cannot have: correct it in the CA program", e.Reason, e.Serial.Text(16))
 		}

@@ -17,6 +17,10 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
+// This file merges the lists that another program has signed with a CA key into the cluster's record of that key. The difficult part is holds.
+// A hold is a temporary revocation (certificateHold). A later list releases it: a delta list by an entry (removeFromCRL), and a full list by
+// omitting it. The scope of a list is its issuing distribution point, and empty if it covers all certificates.
+
 // An Importing has lists that a key has signed earlier.
 type Importing struct {
 	File      []byte `json:"file"`                 // one or more CRLs, in PEM or DER
@@ -67,6 +71,7 @@ type crlImport struct {
 	current *foundCRL // nil if the key has no list
 }
 
+// draftImport returns the command for an import, and its description for the user. It changes nothing.
 func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm.ImportCRL, Review, error) {
 	l, err := s.ActiveCRL(of.Slot, of.Key)
 	if err != nil {
@@ -140,13 +145,15 @@ func strength(r fsm.Revocation) int {
 	return 3
 }
 
-// changes returns what all lists together say that merged does not. Older nodes can only add entries.
+// changes returns the entries that must be added to merged, or altered in it, so that it reflects all lists together. merged is the record
+// after the import of the new current list alone. alters is false while older nodes run, which can only add entries.
 func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocation) {
 	type claim struct {
 		fsm.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
 	}
 
+	// Find the entry that wins for each serial number, first among the record and then among the lists of the file.
 	strongest := map[string]claim{}
 	consider := func(r fsm.Revocation, in foundCRL, news bool) {
 		if r.Reason == fsm.ReasonHold && d.releases(r, in) {
@@ -158,7 +165,9 @@ func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocatio
 	}
 
 	for _, r := range d.record.Revocations {
-		if d.imported != nil || !d.repeats(r) { // otherwise the file decides, also after Keyferry has signed a list
+		// Once Keyferry has signed the current list, the record no longer shows which list a hold came from. If the file has the same hold,
+		// the file alone decides.
+		if d.imported != nil || !d.repeats(r) {
 			consider(r, d.sourceOf(r), false)
 		}
 	}
@@ -190,7 +199,8 @@ func (d crlImport) repeats(hold fsm.Revocation) bool {
 	})
 }
 
-// sourceOf returns the list with an entry of the record. An unknown one counts as having no scope, and the time of the current one.
+// sourceOf returns the list from which an entry of the record comes. If the current list lacks the entry, it returns a stand-in without a
+// scope, which has the time and the number of the current list.
 func (d crlImport) sourceOf(r fsm.Revocation) foundCRL {
 	unknown := foundCRL{CRL: new(certs.CRL), signed: fsm.SignedCRL{Issuer: d.record.Issuer}}
 	if d.current != nil && d.record.Lists(r) {
@@ -202,7 +212,8 @@ func (d crlImport) sourceOf(r fsm.Revocation) foundCRL {
 	return unknown
 }
 
-// releases reports whether a later list of another program ends a hold: a delta list by an entry, or a full one that would have had it.
+// releases reports whether a list of another program ends a hold that was found in the list in. That list must be later, and have the same
+// issuer name. It must either release the hold by an entry, or be a full list that covers the certificate and omits it.
 func (d crlImport) releases(hold fsm.Revocation, in foundCRL) bool {
 	ends := func(l foundCRL) bool {
 		r, has := l.entries.Revocation(hold.Serial)

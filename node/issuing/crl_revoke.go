@@ -116,6 +116,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 		return d, v, err
 	}
 
+	// If the act also switches lists on, check the revocation against a copy of the state in which they are on.
 	enabled := *s
 	if r.SwitchOn && !l.Settings.On {
 		h, err := c.signingKey(ctx, actor, slot, fingerprint)
@@ -221,6 +222,7 @@ func (r Revoking) find(s *fsm.State, l fsm.CRL, v *Remarks) (Issued, error) {
 	if err != nil {
 		return c, fieldError{"serial", err}
 	}
+	// No recorded certificate has this serial number, and the CA's own self-issued certificate does.
 	if own := s.CACertificate(l); c.issuer == "" && own.Serial == c.Serial && own.Issuer == own.CAName {
 		return c, fieldError{"serial", invalid("this is the serial number of the CA itself, which its own CRL cannot revoke: " +
 			"remove it from all trust stores, or revoke another certificate with this number from its file")}

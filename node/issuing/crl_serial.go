@@ -100,6 +100,7 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 
 	c, known := recorded(asHex)
 	other, otherKnown := recorded(asDecimal)
+	// A long number without a letter is probably decimal: see longSerial.
 	long := len(asHex) >= longSerial || asHex == ""
 	switch {
 	case asDecimal == "":

@@ -33,7 +33,7 @@ type crlDraft struct {
 	key       tokenKey
 	signer    crypto.Signer
 	algorithm []byte
-	revokes   fsm.ActRevocation // that record has already, and the act will add
+	revokes   fsm.ActRevocation // the revocation that the signing act will add, if any; record already includes it
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
@@ -44,6 +44,7 @@ func signPermission(actor fsm.Actor) fsm.Permission {
 	return fsm.MayManageKeys
 }
 
+// draft prepares the next list of a key from the state s.
 func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
@@ -221,8 +222,8 @@ func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (
 	return c.sign(ctx, d, act, true)
 }
 
-// sign takes a number, signs, and stores the list. If another node takes the number first, a person's act takes the next one, since
-// it may have used up an approval.
+// sign reserves a number, signs, and stores the list. If another node takes the number first and insist is set, it tries the next one. A
+// person's act insists, since it may have used up an approval.
 func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed fsm.SignedCRL, err error) {
 	const attempts = 10
 	number := d.record.NextNumber()
@@ -306,6 +307,8 @@ func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
 		return 0, false
 	}
 	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)
+	// A list is not due in the first half of its validity, unless it lacks revocations, has an earlier name of the CA, or is valid for too
+	// long.
 	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) && !l.TooLong() {
 		return 0, false
 	}

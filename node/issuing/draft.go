@@ -23,7 +23,7 @@ var noEnd = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 // A draft is a complete certificate that is not signed yet. Previews, approvals and the signature all come from it.
 type draft struct {
 	cert *certs.Certificate
-	old  *certs.Certificate // that it renews, or nil
+	old  *certs.Certificate // the certificate that it renews, or nil
 
 	signingKey tokenKey // the key that signs
 	self       bool     // the certificate is self-signed
@@ -31,10 +31,10 @@ type draft struct {
 
 	days       int
 	capped     bool // it ends with its issuer, before those days are over
-	keptSerial bool
+	keptSerial bool // the renewal keeps the serial number of old
 
 	notes, warnings []string
-	record          acts.Act // its act, without the certificate
+	record          acts.Act // the act that will sign it; the method act adds the description of the certificate
 }
 
 func (d *draft) note(format string, args ...any) {
@@ -116,6 +116,7 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	if d.days, err = w.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
+	// In the console, a new intermediate CA gets half of the default lifetime or of its issuer's, whichever is shorter.
 	if w.ShortLived && w.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
 		d.days = max(1, min(d.days, wantedBy(d.issuer()).Days)/2)
 	}

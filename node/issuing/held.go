@@ -31,7 +31,7 @@ type tokenKey struct {
 	missing string               // the issuer whose certificate would come next
 	broken  error                // why a certificate of that name on the token is not the issuer
 	onToken []byte               // its certificate there, if the cluster keeps those of this token; it may be an earlier one
-	label   string               // of a removed certificate that is put back
+	label   string               // the former label of a removed certificate that is being put back
 }
 
 // find looks a key up on this node's token, by its fingerprint.
@@ -119,6 +119,7 @@ func (h tokenKey) certificatesWithID() []hsm.Certificate {
 	return slices.DeleteFunc(slices.Clone(h.objects.Certificates), func(c hsm.Certificate) bool { return !bytes.Equal(c.ID, h.key.ID) })
 }
 
+// isFor reports whether a certificate has the public key of this key.
 func (h tokenKey) isFor(der []byte) bool {
 	public, err := pubkey.OfCertificate(der)
 	return err == nil && bytes.Equal(public.DER(), h.key.Public)

@@ -133,6 +133,8 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 func (h tokenKey) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certificate, error) {
 	now := h.node.h.Now()
 	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(backdate)) }
+	// Among the certificates for this key, prefer one that is already valid, and then the one that ends last. If an earlier certificate is put
+	// back, take the first.
 	var own *certs.Certificate
 	for _, c := range brought {
 		if h.isFor(c.Raw) && (own == nil || (!earlier && !early(c) && (early(own) || c.NotAfter.After(own.NotAfter)))) {
@@ -169,6 +171,7 @@ func (h tokenKey) choose(brought []*certs.Certificate, earlier bool) ([]*certs.C
 	return chain.Certificates, nil
 }
 
+// among returns a function that reports whether a certificate is in list.
 func among(list []*certs.Certificate) func(*certs.Certificate) bool {
 	return func(c *certs.Certificate) bool {
 		return c != nil && slices.ContainsFunc(list, func(o *certs.Certificate) bool { return slices.Equal(o.Raw, c.Raw) })
@@ -180,6 +183,7 @@ func (h tokenKey) indexIssuedBy(c *certs.Certificate) int {
 	return slices.IndexFunc(h.chain, func(o *certs.Certificate) bool { return o.Issuer.Equal(c.Subject) })
 }
 
+// isAbove reports whether a certificate in the key's chain names c as its issuer. It checks no signature.
 func (h tokenKey) isAbove(c *certs.Certificate) bool { return h.indexIssuedBy(c) >= 0 }
 
 // explainUnusedIssuer says why the certificate of an issuer does not become part of the key's chain.

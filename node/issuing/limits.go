@@ -75,6 +75,7 @@ func (d *draft) checkRevoked() error {
 	return nil
 }
 
+// checkPathLength checks the draft against the path length of ca. between is the number of CAs between the two that count towards it.
 func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) error {
 	limit := ca.Extensions.PathLength()
 	own := d.cert.Extensions.PathLength()
@@ -91,6 +92,8 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs",
 			d.signingKey.key.Name(), ca.Subject, limit)
 	case !d.cert.IsCA() || (own != NoLimit && own <= left):
+	// A path length that is too long is refused if the user has just chosen it. One from a default or from the old certificate only causes a
+	// warning.
 	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
 		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
 	default:
@@ -100,6 +103,7 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 	return nil
 }
 
+// checkConstraints checks the draft against the name constraints, the policies and the extended key usage of ca.
 func (d *draft) checkConstraints(ca *certs.Certificate) error {
 	excess := d.cert.Exceeds(ca)
 	if len(excess.Outside) > 0 && !(d.cert.IsCA() && d.cert.SelfIssued()) {

@@ -79,6 +79,7 @@ func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
 	return nil
 }
 
+// record returns a record for the key. as is its kind, such as fsm.KeptEarlier.
 func (h tokenKey) record(as string, der ...[]byte) fsm.CertificateRecord {
 	return fsm.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
 }
@@ -125,8 +126,8 @@ func (h tokenKey) checkCanStore() error {
 	return nil
 }
 
-// keepCurrent records the certificate of a key whose token cannot store it, with its issuers. If one on the token has displaced the
-// record before, that becomes an earlier certificate.
+// keepCurrent records the certificate of a key whose token cannot store it, with its issuers. If a certificate on the token has displaced the
+// previously recorded one, it first records the displaced one as an earlier certificate.
 func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) error {
 	before := h.node.h.State().CurrentCertificates(h.slot)[keyforms.Fingerprint(h.key)].DER
 	if len(before) > 0 && !bytes.Equal(before[0], chain[0].Raw) && keyforms.SHA256(before[0]) != h.current() {
@@ -141,7 +142,8 @@ func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) e
 	return h.node.keep(ctx, r)
 }
 
-// recordAwaitingCertificate records that a key on such a token awaits a certificate. A failure only loses the reminder.
+// recordAwaitingCertificate records that a key awaits a certificate, for a token that cannot store certificates. A failure only loses the
+// reminder.
 func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
 	if i.h.State().Protocol() < fsm.ProtocolRecords {
 		return
@@ -213,7 +215,7 @@ func (h tokenKey) changePurpose(ctx context.Context) error {
 
 // afterStore updates the records of a key that has just received a new certificate.
 func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
-	answered := h.record(fsm.KeptRequest)
+	answered := h.record(fsm.KeptRequest) // a record without content removes the pending request
 	i.recordPurpose(ctx, answered.Slot, answered.Key)
 	requests, _, err := i.records(answered.Slot, answered.Key, fsm.KeptRequest)
 	if len(requests) > 0 {

@@ -81,6 +81,7 @@ func (h tokenKey) orderBack(ctx context.Context, actor fsm.Actor, c *certs.Certi
 		return nil
 	}
 
+	// The order names the running import, which is the latest such act of the actor on this node.
 	var latest fsm.Act
 	for id, act := range state.Acts {
 		if act.Node == me && act.Actor == actor && act.Act == "certificate.import" && act.Started.After(latest.Started) {

@@ -132,8 +132,8 @@ func wantedIn(n certs.Name) (w Wanted) {
 	return w
 }
 
-// edit changes an unsigned certificate where w differs from it, and checks only what changes: an existing certificate need
-// not follow the rules for new ones. was is its use so far, or "". pathLength is the default for a new CA.
+// edit changes an unsigned certificate where w differs from it, and checks only what changes: an existing certificate need not follow the
+// rules for new ones. was is the certificate's use so far, or "". pathLength is the default for a new CA.
 func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
 	use, err := useNamed(cmp.Or(w.Use, was))
 	if err != nil {
@@ -160,6 +160,7 @@ func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
 		c.Extensions = withProfile(c.Extensions, ForCA, c.Extensions.PathLength())
 	}
 
+	// A TLS certificate needs a host name, unless it renews one that had none.
 	if use.Name == ForTLS && !c.Extensions.Has(certs.AlternativeNames) && (use.Name != was || len(before.Hosts) > 0) {
 		return fieldError{"alternative_names", invalid("enter at least one host name or IP address: programs compare the server's address with it")}
 	}

@@ -153,7 +153,8 @@ func (i *Issuing) CAs(slots ...string) []CA {
 	return append(usable, slices.DeleteFunc(list, func(ca CA) bool { return !ca.Revoked })...)
 }
 
-// chainRevoked reports whether a certificate is revoked, or each chain above it. named has the certificates of CAs by Brief.CAName.
+// chainRevoked reports whether a certificate is revoked, or every known chain above it is. named has the certificates of CAs by Brief.CAName,
+// and seen caches the results.
 func chainRevoked(s *fsm.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
 	if revoked, known := seen[b]; known {
 		return revoked

@@ -14,6 +14,7 @@ import (
 // catalogEvery is how long the mechanisms of a token are remembered. They change only with its firmware or its settings.
 const catalogEvery = 10 * time.Minute
 
+// knownMechanisms caches the mechanisms of the token with a serial number, and their key sizes.
 type knownMechanisms struct {
 	serial string
 	at     time.Time
@@ -46,8 +47,8 @@ func (s *Signing) abilities(ctx context.Context, state *fsm.State, slot string) 
 	return &p11client.Abilities{Mechanisms: known.sizes, Domain: state.Slots[slot].Domain.ID != ""}
 }
 
-// tryDecrypt decrypts a fixed value, and tells only whether the HSM has the mechanism. The client may encrypt for another one, so it
-// needs neither the PIN nor the right.
+// tryDecrypt decrypts a fixed value, and tells only whether the HSM has the mechanism. A client may encrypt data that another client will
+// decrypt, so this needs neither the PIN nor the right to decrypt.
 func (s *Signing) tryDecrypt(ctx context.Context, caller p11client.Caller, r p11client.Decrypt) (p11client.None, error) {
 	c, err := s.Identify(caller)
 	if err != nil {

@@ -12,6 +12,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// This file authenticates clients and applies their rate limits. An HTTPS client presents a secret or a certificate. A PKCS#11 client presents
+// the certificate of its machine and, to use keys, a proof of its PIN. Its requests come from the agent, the program on that machine that
+// connects to the nodes.
+
 // A Credential identifies a program: a client secret, or a client certificate (DER) whose key the TLS handshake has proved.
 type Credential struct {
 	Token       string `json:"token,omitempty"`

@@ -239,6 +239,7 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 		c.Rights = normalizeRights(change.Rights)
 	}
 
+	// Unless the user has chosen it now, drop the purpose for new keys if the client no longer has that purpose or the right to create keys.
 	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, fsm.RightCreate)) {
 		c.NewKeys = ""
 	}

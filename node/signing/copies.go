@@ -12,6 +12,9 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
+// A client for replicas has one credential that many running agents share. In this file, a copy is one of these agents, not a copy of a key.
+// Each copy announces itself to the nodes, which report it to the cluster.
+
 // copyEvery is the time after which an unchanged copy is reported again.
 const copyEvery = fsm.CopyLife / 4
 
@@ -21,6 +24,8 @@ type pendingCopies struct {
 	byID map[string]fsm.ClientCopy
 }
 
+// add stores the latest announcement of a copy. It never replaces the notice that a copy has stopped, and ignores new copies once the list is
+// full.
 func (p *pendingCopies) add(k fsm.ClientCopy) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -40,7 +45,7 @@ func (p *pendingCopies) take() []fsm.ClientCopy {
 	return slices.Collect(maps.Values(p.byID))
 }
 
-// announce needs no majority: it only notes the copy for the next report.
+// announce answers the announcement of a copy. It works without a quorum, because it only notes the copy for the next report.
 func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.Announce) (p11client.Welcome, error) {
 	now := s.h.Now()
 	k, err := s.authenticate(c, now)
@@ -58,6 +63,8 @@ func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.
 	return s.welcome(ctx, k.SigningClient), nil
 }
 
+// noteCopy queues an announcement for the next report, unless the copy still runs and the cluster has a recent record of it with the same
+// certificate.
 func (k *clientEntry) noteCopy(news fsm.ClientCopy) error {
 	if !k.Replicas {
 		return notForReplicas(k.SigningClient)

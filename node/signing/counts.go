@@ -20,6 +20,7 @@ const (
 	reportTick  = 5 * time.Second // so that the first use of a new client shows soon
 )
 
+// counts holds the numbers of operations and refusals on this node since the daemon started.
 type counts struct {
 	mu      sync.Mutex
 	clients map[tallyKey]*tally
@@ -29,7 +30,7 @@ type counts struct {
 // tallyKey identifies a tally.
 type tallyKey struct {
 	client    string
-	decrypted bool   // and not signed
+	decrypted bool   // it counts decryptions; with neither this nor operation, it counts signatures
 	operation string // see fsm.ReportSigned
 }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
+// This file serves the operations with which PKCS#11 clients get and protect data keys, their own short-lived keys for encrypting data: ECDH,
+// and wrapping and unwrapping under an AES key of the token.
+
 func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r p11client.Derive) (p11client.Data, error) {
 	c, err := s.Admit(caller, p11client.RightDerive)
 	if err != nil {
@@ -46,6 +49,7 @@ const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so cre
 func deriveWarning(s *fsm.State, c fsm.SigningClient, h fsm.Held, name string) string {
 	derives := coverage.Derives(s, c.Slot, h.Fingerprint)
 	may := c.May(fsm.RightDerive)
+	// A key that cannot derive needs no warning if the client can use it in another way, unless it is the only key that the client names.
 	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
 	switch {
 	case !may && !c.May(fsm.RightDecrypt):

@@ -14,6 +14,8 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
+// The first listing of a token can be slow, as on a network HSM. Until it has ended, requests find a key pair by searching for its ID.
+
 // useEarly calls use with the objects of a key pair while the token is not listed yet, and reports whether that has decided the request.
 // The search finds all objects of an RSA key, and the sealing key. Keyferry's other keys are on P-521, and only a listing would show
 // that such a key is a copy of one.

@@ -17,6 +17,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// Enrollment binds a PKCS#11 client to a machine. The machine presents a one-time code, and registers its own certificate and the hash of its
+// PIN. Later it renews the certificate without a code.
+
 // newCode creates an enrollment code that leads to this node, and returns it with its hash.
 func (s *Signing) newCode() (text, hash string, err error) {
 	node := s.h.State().Nodes[s.h.Name()]
@@ -73,7 +76,8 @@ func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.
 	return s.hello(ctx, c, p11client.None{})
 }
 
-// useCode proposes only what can succeed, so that guesses cannot flood the audit log.
+// useCode checks an enrollment code and registers the machine. It proposes a command only if that can succeed, so that guesses cannot flood
+// the audit log.
 func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) error {
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
@@ -81,6 +85,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 
 	now := s.h.Now()
 	k := s.withCode(r.Secret, now)
+	// The same machine repeats an enrollment that has succeeded, because the reply was lost.
 	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == fsm.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
 		return nil // the reply was lost
 	}
@@ -121,7 +126,7 @@ func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error)
 // minProof is the length of a p11client.Proof.
 const minProof = 32
 
-// sanitize sanitizes a text from another machine for the audit log.
+// sanitize turns a text from another machine into one short line for the audit log.
 func sanitize(text string, most int) string {
 	return cmp.Or(strings.TrimSpace(acts.Clip(acts.Line(text), most-len("..."))), "unknown")
 }

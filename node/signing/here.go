@@ -77,7 +77,8 @@ func (s *Signing) mayBeMaster(slot string, token *hsm.Token) bool {
 	return token.Profile().NoUsages && s.h.State().Slots[slot].Partition.Allows(fsm.UseEscrow)
 }
 
-// hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt.
+// hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt. The client may then not have long data
+// of its choice signed: see maxDigestInfo.
 func (s *Signing) hidesPlaintexts(c fsm.SigningClient, token *hsm.Token, objects []*key) bool {
 	has := func(u hsm.Usage) bool {
 		return slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&u != 0 })

@@ -21,7 +21,7 @@ import (
 type key struct {
 	*hsm.Key
 	once   sync.Once
-	public *pubkey.Key    // set by usable
+	public *pubkey.Key    // set by checkUsable
 	rsa    *rsa.PublicKey // the same, of an RSA key
 }
 
@@ -141,7 +141,8 @@ func (k *key) checkSign(r p11client.Sign) error {
 	return k.checkMechanism(r.Scheme)
 }
 
-// method returns how the HSM signs. It gets the message if the key allows only a mechanism that hashes.
+// method returns how the HSM signs. Normally the HSM gets the digest. If the key allows only the mechanism that also hashes, and the request
+// includes the message, Hashes is set and the HSM gets the message.
 func (k *key) method(r p11client.Sign) hsm.Method {
 	m := hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, Salt: r.Salt, Hashes: r.MessageHash}
 	if k.Allows(m.Mechanism) || m.Number() == 0 || !k.AllowsNumber(m.Number()) || len(r.Message) == 0 || len(r.Message) > maxMessage {

@@ -50,6 +50,7 @@ func (n *keyIndex) of(s *fsm.State, slot string) map[string][]fsm.Held {
 	return have.keys
 }
 
+// fill indexes each key once, under the names that it has on the first node. It omits the types of secret keys that no right covers.
 func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
@@ -224,6 +225,8 @@ func (s *Signing) Warnings(c fsm.SigningClient) (list []string) {
 	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }
 
+// refusesSecret reports whether a secret key is of no use to a client because it protects other keys. The exception is a key that only wraps,
+// for a client with the right to wrap.
 func refusesSecret(s *fsm.State, c fsm.SigningClient, h fsm.Held) bool {
 	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(fsm.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }

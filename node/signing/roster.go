@@ -23,12 +23,13 @@ type clientRegistry struct {
 // An index is valid for one map of clients. States share unchanged maps, so the map is the same until a client changes.
 type index struct {
 	from   map[string]fsm.SigningClient
-	at     uint64
+	at     uint64 // log index of the state from which it was built
 	byName map[string]*clientEntry
 	https  map[string]*clientEntry // by the hash of the token or certificate
 	pkcs11 map[string]*clientEntry // by the hash of each certificate
 }
 
+// A clientEntry joins the replicated record of a client with this node's own state of it.
 type clientEntry struct {
 	fsm.SigningClient
 	*clientState
@@ -36,8 +37,8 @@ type clientEntry struct {
 
 // A clientState holds this node's limiters and contacts for a client. It is reset when the client gets another machine.
 type clientState struct {
-	uses    *rate.Limiter // of keys
-	queries *rate.Limiter // everything else, which agents send without being asked
+	uses    *rate.Limiter // limits the requests that use or change keys
+	queries *rate.Limiter // limits all other requests, which agents send without being asked
 	pins    *guess.Limit[struct{}]
 	contact contact
 	copies  pendingCopies
@@ -70,7 +71,7 @@ func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
 		k := &clientEntry{c, old.stateFor(c, now)}
 		next.byName[name] = k
 		if !c.PKCS11 {
-			next.https[c.Token+c.Certificate] = k
+			next.https[c.Token+c.Certificate] = k // a client has only one of the two
 		}
 		for _, hash := range []string{c.Machine.Certificate.Hash, c.Machine.Previous.Hash} {
 			if hash != "" {

@@ -16,9 +16,10 @@ type keyCaches struct {
 	slots map[string]*keyCache
 }
 
+// A keyCache holds what this node has read from the token of one slot.
 type keyCache struct {
 	current atomic.Pointer[tokenListing] // nil: the token has to be listed
-	listing sync.Mutex                   // held while it is
+	listing sync.Mutex                   // locked while the token is being listed
 
 	early   sync.Map              // func() []*key by fingerprint; see useEarly
 	failure atomic.Pointer[error] // see awaitListing

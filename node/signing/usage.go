@@ -120,6 +120,7 @@ func (l *usageLog) day(s *fsm.State, self string, clients []fsm.SigningClient, n
 			}
 		}
 
+		// A node is missing from an hour unless one run of its daemon covers the whole part of that hour in which it could have counted.
 		to := slices.MinFunc([]time.Time{startOf(hour + 1), now.Add(-usageLag)}, time.Time.Compare)
 		for _, name := range nodes {
 			// A node starts to count a moment after it has joined.

@@ -25,6 +25,7 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 	return s.welcome(ctx, client), nil
 }
 
+// welcome tells an agent its rights, the nodes that it can connect to, and what this node's token can do or why it cannot be used.
 func (s *Signing) welcome(ctx context.Context, c fsm.SigningClient) p11client.Welcome {
 	state := s.h.State()
 	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: nodesFor(state, c.Slot),
