@@ -127,11 +127,13 @@ func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added,
 	cmd := &fsm.AddCustodianCard{Account: actor.Name, Point: t.Point, Software: t.File}
 	s := k.c.h.State()
 	switch {
+	// The second step for a spare: a registered card (t.Point) has answered, and its shares are copied for the spare.
 	case t.Spare != nil:
 		cmd.Point, cmd.Software, cmd.Beside = t.Spare, t.Software, t.Point
 		if cmd.Copies, err = k.copies(s, t); err != nil {
 			return Added{}, err
 		}
+	// The first step for a spare: the new card has answered, and one of the registered cards must answer next.
 	case len(s.Custodians[actor.Name].Cards) > 0:
 		next, err := k.askForSpare(ctx, s, actor, t.Point, t.File)
 		return Added{card.Check(t.Point), &next}, err
@@ -197,6 +199,7 @@ type HandOver struct {
 	Holder  string // for a card that is registered for backups
 }
 
+// command returns the command for a hand-over. A card that is only registered for backups just gets a new holder.
 func (o HandOver) command(s *fsm.State, software bool) (fsm.Command, error) {
 	known := KnownCard(s, o.Point)
 	if known.Holder == "" {

@@ -82,6 +82,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *fsm.State, only []string) []n
 }
 
 // neededShares lists the account's shares on cards that some node needs, each once.
+// requests are the IDs of the changes to which the custodian agrees. If no share is needed, the error none says why.
 func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {

@@ -17,6 +17,10 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
+// This file changes who holds the code of a slot. Publish splits a new secret, so it needs no shares. Replace and Leave need the current
+// secret, so each creates a request that waits until enough custodians have given their shares. A generation numbers the secrets of a slot:
+// new custodians for the same secret get a new split of the same generation.
+
 // NewCustody names the custodians who will hold the shares of a slot's code.
 type NewCustody struct {
 	Slot      string   `json:"slot"`
@@ -101,6 +105,7 @@ func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewC
 	return c.h.State().Review(ctx, cmd, actor)
 }
 
+// split divides a secret among the custodians of n, and returns the command that publishes the shares as the successor of base.
 func (c *Custody) split(n NewCustody, base fsm.Split, generation int, secret []byte) (*fsm.PutSplit, error) {
 	holders, err := c.holders(n)
 	if err != nil {
@@ -179,7 +184,7 @@ type request struct {
 	id      string
 	purpose string
 	slot    string
-	split   string // that was the newest when it was made
+	split   string // ID of the split whose shares it needs
 	actor   fsm.Actor
 	until   time.Time
 

@@ -11,6 +11,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// This file collects the shares that custodians give to this node. A split is one division of a slot's secret into shares. A need
+// (acts.ShareNeed) is an action that waits for enough shares of one or two splits: opening a slot, switching its token to a new code,
+// replacing the custodians, or leaving shared mode.
+
 // shareLife is the lifetime of collected shares, counted from the first one.
 const shareLife = 15 * time.Minute
 
@@ -22,6 +26,7 @@ func needsConsent(n acts.ShareNeed) bool {
 
 func keyOf(n acts.ShareNeed) needKey { return needKey{n.Slot, n.Purpose, n.Request} }
 
+// A needKey identifies a need.
 type needKey struct{ slot, purpose, request string }
 
 // shareCollector keeps shares in memory until there are enough, or they expire.

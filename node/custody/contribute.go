@@ -16,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
+// This file has both sides of giving shares. The node where a custodian has entered a passphrase or used a card asks each node for its needs
+// (see collect.go), decrypts the matching shares, and sends them. The receiving node verifies and collects them, and acts once it has enough.
+
 // contribute hands the custodian's shares to every node that needs them, and wipes the key.
 func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credential, nodes, requests []string, r *openings) {
 	defer keys.wipe()
@@ -38,6 +41,7 @@ func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credenti
 	work.Wait()
 }
 
+// contributeTo gives one node the shares that it needs, and adds the results to r.
 func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, actor fsm.Actor, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
@@ -272,6 +276,8 @@ func priorityOf(k needKey) int {
 	return slices.Index([]string{acts.ForOpening, acts.ForReplacing, acts.ForSwitching, acts.ForLeaving}, k.purpose)
 }
 
+// acceptOne verifies and stores one share. needed says whether this node still has the need n. again reports that the custodian had already
+// given this share.
 func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, needed bool, k needKey, g givenShare) (again bool, err error) {
 	if !needed {
 		return false, acts.Refuse("node %s no longer needs this: reload the page", c.h.Name())
@@ -325,6 +331,7 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 	s := c.h.State()
 	slot := s.Slots[n.Slot]
 	var counts []string // for each split
+	// lacks returns the count and the threshold of the split that lacks the most shares. Only custodians who are still entitled count.
 	lacks := func(shares map[string]map[string][]byte) (have, threshold int) {
 		for _, id := range n.Splits {
 			p := splitOf(slot, id)
@@ -380,6 +387,7 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 	return o
 }
 
+// until returns, for display, when the shares that were collected for a need expire.
 func (c *Custody) until(k needKey) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -94,8 +94,8 @@ func (c *keyring) checkPerson(actor fsm.Actor) error {
 	return nil
 }
 
-// unlock decrypts an account's private custodian key. Wrong passphrases are throttled like wrong passwords, with a separate count.
-// With carried, it also tries the keys from other histories that still have shares.
+// unlock decrypts an account's private custodian key. Wrong passphrases are throttled like wrong passwords, with a separate count. With
+// carried, it also tries the keys that a rejoining node has brought from its own history of the cluster, if shares for them still exist.
 func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte, carried bool) (custodianKeys, error) {
 	custodian := c.h.State().Custodians[account]
 	if len(custodian.Cards) > 0 && !custodian.HasPassphrase() {

@@ -157,9 +157,11 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 				if has && code.Node == name {
 					nodes = append(nodes, name)
 				}
+			// The user has entered another code for this node.
 			case own[code.Slot+"\x00"+name]:
 			case has && c.closed(s, code.Slot, name):
 				nodes = append(nodes, name)
+			// The node gets no code, but the user expects the slot to be open there, so notActive checks it.
 			case named || (seat.Mode == fsm.Manual && !seat.Waits):
 				others = append(others, name)
 			}

@@ -21,6 +21,7 @@ import (
 const receiver = "escrow"
 
 // A wrapped is the stored copy of a key: a package with one key, kept in the cluster's state instead of a file.
+// Key holds the key, wrapped under a package key. PackageKey holds that package key, wrapped for the master escrow key.
 type wrapped struct {
 	ID         string      `json:"id"`
 	Source     string      `json:"source"` // node
@@ -37,6 +38,7 @@ func (w wrapped) address(clusterID string, master []byte) rewrap.Address {
 	return rewrap.Address{Header: h, Receiver: receiver, Transport: master, Bonded: true}
 }
 
+// read decodes and validates a stored copy.
 func read(e fsm.Escrowed) (w wrapped, err error) {
 	if err = json.Unmarshal(e.Wrapped, &w); err == nil {
 		err = w.Key.Validate()

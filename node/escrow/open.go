@@ -140,7 +140,8 @@ func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerRe
 		return a, err
 	}
 
-	if !kept.Confirmed() { // otherwise a copy of one key could be listed, approved and recovered as another
+	// A copy that no second node has verified is proved now. Otherwise a copy of one key could be listed, approved and recovered as another.
+	if !kept.Confirmed() {
 		if _, err := h.prove(ctx, act.Recovers, kept); err != nil {
 			return a, acts.Refuse("the copy of the key %q cannot be recovered: %v", acts.Clipped(kept.Label), err)
 		}

@@ -130,8 +130,8 @@ func (e *Escrow) schemeOf(kept fsm.Escrowed) string {
 	return rewrap.SchemeOf(e.h.State().Escrow.Masters[kept.Master].Transport())
 }
 
-// fetch has the HSM with the master escrow key wrap the package key of a copy for an address: through a relay, if that has the other
-// scheme.
+// fetch asks a node with the master escrow key to rewrap the package key of a copy for the token at the address to. If that token and the
+// master escrow key use different schemes, the package key passes through this node's admin token, the relay.
 func (e *Escrow) fetch(ctx context.Context, act string, kept fsm.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
 	ask := func(to rewrap.Address) (rewrap.Bundle, error) {
 		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
@@ -214,6 +214,7 @@ func (e *Escrow) Follow(ctx context.Context) {
 		s, changed := e.h.Cluster.Watch()
 		for id, p := range s.Packages {
 			_, answered := p.Receipts[e.h.Name()]
+			// Import only unexpired packages from escrow that this node is to receive and has not answered, and pause after a failure.
 			if p.Backup == nil || !p.Backup.Escrow || answered || time.Since(failed[id]) < followRetry ||
 				!slices.Contains(p.Receivers, e.h.Name()) || !e.h.Now().Before(p.Expires) {
 				continue

@@ -24,7 +24,7 @@ const (
 	verdictWait    = 5 * time.Second // how long an act waits for the verdict on its copy
 )
 
-// A listedCopy copy is one that the cluster has recorded for a key.
+// A listedCopy is a copy in escrow as the cluster has recorded it, with the fingerprint of its key.
 type listedCopy struct {
 	fingerprint string
 	fsm.Escrowed
@@ -89,6 +89,8 @@ func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy
 	for _, copies := range []map[string]fsm.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
 		for fp, c := range copies {
 			said, checked := c.Checks[me]
+			// Skip a copy that this node cannot test, that a second node has verified, that has already passed here, or that did not pass here
+			// within verifyAgain.
 			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || (checked && said.Problem == "") || !tried[c.Digest()].IsZero() {
 				continue
 			}
@@ -130,7 +132,7 @@ func (e *Escrow) report(ctx context.Context, s *fsm.State, due []listedCopy, tri
 		case err != nil:
 			broken[c.Master] = true
 			undecided = err
-		case said && problem != "":
+		case said && problem != "": // this node has already reported a result, and only a success may replace it
 			tried[c.Digest()] = time.Now()
 		default:
 			results = append(results, fsm.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
