@@ -14,7 +14,7 @@ import (
 // ErrOtherIdentity means that the admin token opens, and lacks the key of the node's identity certificate.
 var ErrOtherIdentity = errors.New("it does not have the identity key of this node")
 
-// errRefusedBefore is the refusal that a node knows only from its record.
+// errRefusedBefore stands for a refusal of the admin token's code that the node has stored, and has not tried again.
 var errRefusedBefore = &hsm.Error{Code: hsm.WrongCode, Object: "admin token"}
 
 // Refused is why the admin token does not take its stored code, nil when it does.
@@ -66,6 +66,7 @@ func (m *Member) EnterAdminCode(ctx context.Context, actor fsm.Actor, code []byt
 	return err
 }
 
+// openWith logs in to the admin token with code, or with the stored code if that is empty, and stores a code that works.
 func (id *Identity) openWith(ctx context.Context, code []byte) error {
 	release, err := id.beginOpening(ctx)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
-// A member that has lost its Raft data gets the cluster's history again, from the start. The states on the way are long past: they
-// have slots that were removed, and lack nodes that have joined. So the node does nothing by itself until it has caught up, and
-// knows the others from its own record meanwhile.
+// A member that has lost its Raft data replays the cluster's history from the start. The intermediate states are long outdated: they have
+// slots that were removed, and lack nodes that have joined. So the node starts no work of its own until it has caught up. Meanwhile it takes
+// the list of members from its own record in the store. For a node that gives up a diverged history, see rejoin.go.
 
 // rejoinPause is how long a node waits after an attempt to catch up.
 const rejoinPause = 200 * time.Millisecond

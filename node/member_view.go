@@ -2,8 +2,8 @@ package node
 
 import "github.com/keyferry/keyferry/internal/cluster/fsm"
 
-// For returns the member as it answers an actor: its State lacks the isolated slots that the actor does not see. Its parts are those
-// of m, and know all slots; access.Filter removes them from their results.
+// For returns a copy of the member for answering an actor: its State lacks the isolated slots that the actor may not see. The copy shares its
+// components, such as Slots and Keys, with m. They know all slots, so access.Filter must remove the hidden ones from their results.
 func (m *Member) For(actor fsm.Actor) *Member {
 	if actor.Kind != fsm.ByAccount {
 		return m

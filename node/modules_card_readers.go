@@ -10,7 +10,8 @@ func (m *Member) cardConfig(cfg Config) cardworker.Config {
 	return c
 }
 
-// ownTokens does not ask the modules, so cards work while an HSM hangs.
+// ownTokens returns the serial numbers of the node's own tokens, and the name of a module that runs on smart cards, if there is one. It does
+// not ask the modules, so that cards work while an HSM hangs.
 func (m *Member) ownTokens() (own cardworker.Own) {
 	m.Identity.mu.Lock()
 	own.Serials = []string{m.Identity.rec.Serial}

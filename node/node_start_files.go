@@ -13,6 +13,7 @@ const inUseWait = 5 * time.Second
 
 // checkFiles names the files in the data directory that are damaged or missing. It mends those that need no decision, and fails
 // if there are others.
+// It first waits a moment if another daemon still uses the directory.
 func checkFiles(cfg Config) (datadir.Report, error) {
 	r, err := datadir.Inspect(cfg.Dir)
 	for end := time.Now().Add(inUseWait); err == nil && r.InUse && time.Now().Before(end); {

@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 )
 
+// outboundDeps connects package outbound to the node. Fixed lists the destinations and recipients that are in the configuration file.
 func outboundDeps(m *Member) outbound.Deps {
 	n := m.node
 	return outbound.Deps{Get: m.Peers.Get, Answers: m.Peers.Answers, Changed: n.applyConfig,

@@ -36,6 +36,7 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 		return d
 	}
 
+	// The node has recently called this one, so it runs. It has either moved, or can be reached in one direction only.
 	if claimed := p.book.Calling(name, time.Now()); claimed != "" {
 		if claimed != address {
 			if failure = p.follow(ctx, name, claimed); failure == nil {
@@ -45,6 +46,7 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 		return diagnosis{cause: acts.OneWay, text: fmt.Sprintf("it calls this node, but cannot be reached at %s: %s", claimed, whySilent(failure))}
 	}
 
+	// Without a connection or an answer, no certificate can be the cause.
 	if op, ok := errors.AsType[*net.OpError](failure); (ok && op.Op == "dial") || errors.Is(failure, context.DeadlineExceeded) {
 		return d
 	}

@@ -25,6 +25,7 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 
 	s := m.State()
 	slot := s.Labeled(strings.TrimSpace(n.Label))
+	// The cluster already knows the slot or the token, so its settings stay, and only the mode is proposed.
 	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
 		var kept presets.Proposal
 		if p.Mode == fsm.Manual { // a generated code could weaken the slot

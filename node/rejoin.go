@@ -16,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/node/audit"
 )
 
+// When the histories of two groups of nodes have diverged, one group must give up its own. Each of its nodes saves its audit log, stops Raft,
+// and takes the replicated state of the others at its next start. For a node that has only lost its Raft data, see member_rejoin.go.
+
 // A rejoining is the decision to replace this node's replicated state with that of the others at the next start.
 type rejoining struct {
 	Dir    string // in the data directory; gets the old state
@@ -121,7 +124,8 @@ func (m *Member) saveAudit(ctx context.Context, file string) error {
 	})
 }
 
-// finishRejoin sets the old state aside. The record comes last, so that an interrupted node repeats this.
+// finishRejoin sets the old replicated state aside at the start after Rejoin. It updates the node's record last, so that an interrupted node
+// repeats these steps.
 func (n *Node) finishRejoin(rec *identityRecord) error {
 	dir := filepath.Join(n.cfg.Dir, rec.Rejoining.Dir)
 	err := os.MkdirAll(dir, 0o700)

@@ -17,10 +17,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A node whose identity certificate is not valid cannot connect, and the certificates of all nodes tend to expire on the same day.
-// So it gets a new one for its registered key without a majority, on the channel of nodes that join. The cluster records it
-// afterwards, under the usual policies. A person still decides: the owner key certifies such nodes only for a while after a renewal
-// was requested on its own node.
+// This file renews an identity certificate that is no longer valid, which is called a revival. Such a node cannot connect, and the
+// certificates of all nodes tend to expire on the same day. So the node gets a new certificate for its registered key without a majority, on
+// the channel for nodes that join. The cluster records the certificate afterwards, under the usual policies. A person still decides: the node
+// with the owner key certifies others only within reviveWindow after a renewal was requested on that node itself.
 
 const (
 	revivePath = "/node/v1/revive"
@@ -42,7 +42,7 @@ func (rn *renewal) invalid(der []byte) bool {
 	return err == nil && invalidAt(c, rn.m.node.cfg.Now()) != ""
 }
 
-// anyInvalid reports whether the cluster has such a certificate for a member.
+// anyInvalid reports whether the recorded certificate of any member is outside its validity period.
 func (rn *renewal) anyInvalid() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(rn.m.State().Nodes)), func(n fsm.Node) bool { return rn.invalid(n.Identity) })
 }
@@ -64,8 +64,9 @@ func (rn *renewal) allowRevival() {
 	}
 }
 
-// revive is the part of a renewal that works without a majority. It does nothing unless a certificate may be why there is none,
-// and otherwise succeeds once there is one again.
+// revive is the part of a renewal that works without a majority. It acts only if there is no majority, and either this node's certificate is
+// invalid, or this node has the owner key and another's is. It then succeeds only if the majority returns. brought is a certificate that an
+// offline owner key has signed, or nil.
 func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Certificate) error {
 	own := rn.invalid(rn.m.Identity.NodeCertificate())
 	m := rn.m
@@ -167,6 +168,7 @@ func (rn *renewal) serveRevival(w http.ResponseWriter, r *http.Request) {
 	acts.Respond(w, http.StatusOK, certifyAnswer{Identity: pic})
 }
 
+// certifyInvalid certifies the registered key of a member whose certificate is not valid, while revivals are allowed.
 func (rn *renewal) certifyInvalid(request []byte) ([]byte, error) {
 	if until := rn.revives.Load(); until == nil || time.Now().After(*until) {
 		return nil, fmt.Errorf("run \"keyferry identity renew\" on %s first, and then repeat this within an hour", rn.m.Name())

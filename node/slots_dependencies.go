@@ -13,6 +13,9 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
+// This file connects the packages below node to each other: each function fills in the dependencies that one of them declares. Closures and
+// small adapters reach the components that are created later.
+
 func slotsDeps(m *Member) slots.Around {
 	return slots.Around{
 		CatchUp: m.replica.CatchUp, Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m}, Domains: slotDomains{m},
@@ -106,5 +109,5 @@ type openSlots struct{ m *Member }
 func (s openSlots) Token(label string) (*hsm.Token, error) { return s.m.Slots.Token(label) }
 func (s openSlots) Intend(fingerprint, kind string)        { s.m.Keys.Intend(fingerprint, kind) }
 
-// Look follows a change by this node, so it need not compare all names.
+// Look scans the token and reports its keys to the cluster. It is called after a change by this node, so it need not compare all names.
 func (s openSlots) Look(ctx context.Context, label string) error { return s.m.Keys.Report(ctx, label) }

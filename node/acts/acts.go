@@ -92,6 +92,7 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
+// Refuse returns a refusal with a formatted message: see IsRefusal.
 func Refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
 // Refusing marks an error as a refusal.
@@ -184,7 +185,8 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 	return nil
 }
 
-// checkCurrent refuses an act with claims that this node has not seen begin: it may not know what their last holder has changed.
+// checkCurrent refuses an act that claims or reserves names if this node's state does not show the act yet. The node is then behind, and may
+// not know what the previous act with the same claims has changed.
 func (a *Recorder) checkCurrent(begin *fsm.BeginAct) error {
 	if _, seen := a.h.State().Acts[begin.ID]; seen || len(begin.Claims.Items())+len(begin.Reserves.Items()) == 0 {
 		return nil

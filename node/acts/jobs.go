@@ -170,6 +170,7 @@ type Progress struct {
 	job  *Job
 }
 
+// Say adds a line to the job's log, unless that is full.
 func (p *Progress) Say(format string, args ...any) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()
@@ -178,6 +179,7 @@ func (p *Progress) Say(format string, args ...any) {
 	}
 }
 
+// At sets how many of the job's keys or tokens are finished.
 func (p *Progress) At(done, total int) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()

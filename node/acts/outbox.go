@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
+// The outbox is a queue in this node's store. It keeps audit records that the cluster could not take, until there is a quorum again.
+
 // An outboxRecord is a record that waits for a quorum. One of Begin, End and Note is set.
 type outboxRecord struct {
 	Begin *fsm.BeginAct   `json:",omitempty"`
@@ -41,6 +43,7 @@ func (a *Recorder) enqueue(w outboxRecord) error {
 		err = a.h.Store.Update(store.Outbox, func(outbox *bbolt.Bucket) error {
 			oldest, _ := outbox.Cursor().First()
 			seq, err := outbox.NextSequence()
+			// The distance from the oldest sequence number is the length of the queue. The error rolls the transaction back.
 			if w.Note != nil && oldest != nil && string(oldest) <= outboxKey(seq-min(seq, maxWaitingNotes)) {
 				err = errs.Mark(errs.ErrUnavailable, "%d records wait for the cluster already", maxWaitingNotes)
 			}
@@ -77,6 +80,7 @@ func (a *Recorder) Flush(ctx context.Context) {
 	}
 }
 
+// flushOnce sends the outbox, and then ends the acts of this node that are open in the cluster but no longer run here.
 func (a *Recorder) flushOnce(ctx context.Context) error {
 	over := a.endedIDs() // before the outbox is read, which has their records
 	if err := a.flushOutbox(ctx); err != nil {
@@ -130,6 +134,7 @@ func (a *Recorder) endRecord(id string) (end *fsm.EndAct, runs bool) {
 	return end, end == nil
 }
 
+// flushOutbox sends the records in order, and stops at the first one that has to be tried again.
 func (a *Recorder) flushOutbox(ctx context.Context) error {
 	var keys []string
 	err := a.h.Store.View(func(tx *bbolt.Tx) error {

@@ -31,9 +31,10 @@ type guesser struct {
 	act   string
 }
 
+// guesses tracks the wrong secrets of one kind from one actor.
 type guesses struct {
-	entries guess.Record
-	omitted int
+	entries guess.Record // limits the rate of audit entries
+	omitted int          // attempts without an entry since the last summary
 	last    WrongSecret
 }
 

@@ -127,8 +127,8 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	return v, nil
 }
 
-// detailedView returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
-// ended they would come from another State than the approvers saw.
+// detailedView returns the view of a request with its keys. It adds the reasons and consequences only while the request waits: later they
+// would be computed from another state than the approvers saw.
 func detailedView(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()

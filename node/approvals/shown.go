@@ -8,8 +8,9 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// stateFor returns the State from which a request is described to the actor whose view s is, and false if they may not see it.
-// An approver sees the whole request, also if it names a hidden slot: nobody can approve what they cannot read.
+// stateFor returns the state from which a request is described to an actor, and false if the actor may not see the request. s is the actor's
+// view of the state. An approver sees the whole request, even if it names a hidden slot: nobody can approve what they cannot read. A person
+// who has approved a request that belongs to no slot can also see it afterwards.
 func stateFor(s *fsm.State, a fsm.Approval, actor fsm.Actor, now time.Time) (*fsm.State, bool) {
 	if _, shown := s.Approvals[a.ID]; shown {
 		return s, true

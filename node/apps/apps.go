@@ -290,6 +290,7 @@ func (a *Apps) scheduleOpened() {
 		run := app.Runs[me]
 
 		_, unfinished := app.Turns[me]
+		// opens means that the application has just stopped waiting, or that it uses slots and was known before the daemon started.
 		opens := seen || (known && len(app.Slots) > 0)
 		switch {
 		case waiting:

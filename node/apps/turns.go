@@ -12,7 +12,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// Nodes restart an application one after the other, and stop where it does not come back. DESIGN.md has the reasons.
+// Nodes restart an application one after the other, so that some instance keeps running, and stop if a restart fails. A turn is a node's
+// permission to restart, which the cluster records and which expires. A hold is the reason why a node waits.
 
 // An urgency says what a restart waits for.
 type urgency int
@@ -199,11 +200,13 @@ func (a *Apps) claim(ctx context.Context) {
 	}
 }
 
-// announce tells the other nodes of a wait, or of a restart that does not wait. Nothing depends on its success.
+// announce tells the other nodes that this node waits for a turn (fsm.TurnWait), or restarts without waiting (fsm.TurnNow). Nothing depends on
+// its success.
 func (a *Apps) announce(ctx context.Context, name, way string) {
 	r := a.round(name)
 	me := a.h.Name()
 	turn, known := r.app.Turns[me]
+	// A turn without an end means that the cluster already knows of the wait.
 	if !r.hasTurns(me) || (way == fsm.TurnWait && known && turn.Until.IsZero()) {
 		return
 	}

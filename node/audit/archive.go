@@ -28,7 +28,7 @@ type Archive struct {
 	published atomic.Pointer[published]
 	wake      chan struct{}
 
-	busy      chan struct{} // a lock that guards the rest, and the directory
+	busy      chan struct{} // a lock that guards the fields below and the directory; a channel, so that waiting can be canceled
 	index     index
 	saved     []byte              // the index as it is in the store
 	seen      map[string]sighting // by file name
@@ -144,6 +144,7 @@ func (a *Archive) update(ctx context.Context, thorough bool) *fsm.State {
 // writeFiles writes the files for which s has all entries.
 func (a *Archive) writeFiles(ctx context.Context, s *fsm.State) error {
 	oldest := s.Audit[0].Seq
+	// last is the final entry of a file, a multiple of perFile. The first such file is the one that begins at or after oldest.
 	for last := ((oldest+a.perFile-2)/a.perFile + 1) * a.perFile; last <= lastEntry(s).Seq; last += a.perFile {
 		entries := s.Audit[last+1-a.perFile-oldest : last+1-oldest]
 		if _, there := a.index.Files[a.nameOf(last, entries[len(entries)-1].Hash)]; there {

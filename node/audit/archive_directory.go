@@ -82,6 +82,7 @@ func (a *Archive) look(s *fsm.State, name string, again bool) {
 		if err == nil && f.Name != name {
 			err = fmt.Errorf("it has the content of %s", f.Name)
 		}
+		// The file claims to be of another cluster, but was in the index or damaged before, so it counts as damaged.
 		if err == errForeign && (known || isDamage(before.problem)) {
 			err = errors.New("its header was changed")
 		}

@@ -75,8 +75,8 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 	return older, recent
 }
 
-// headerFor returns the header for an export, and the files whose signers it lists. It lacks some only after hundreds of
-// identities, or for a key that was used under two names. The later signatures cover those files as well.
+// headerFor returns the header for an export, and the files whose signers it lists. A signer is left out only after hundreds of identities, or
+// if its key was used under two names. The later signatures cover the files of such signers as well.
 func (a *Archive) headerFor(s *fsm.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
 	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
 	format := formatOf(recent)

@@ -63,7 +63,7 @@ func (a *Archive) beginWith(first uint64, why string) error {
 	return err
 }
 
-// extend expects the entries from first on, once the node has them.
+// extend lowers From to first, the oldest entry that the node has without a gap. If the node later loses these entries, that counts as a gap.
 func (x *index) extend(first uint64) {
 	if first == 1 {
 		x.From = 1

@@ -75,7 +75,8 @@ func (a *Archive) agreedTime(s *fsm.State) time.Time {
 func (a *Archive) prune(ctx context.Context, s *fsm.State) error {
 	r := *a.retention.Load()
 	old := r.expired(a.index.chain(s), a.agreedTime(s))
-	if len(old) == 0 || a.h.Member() != nil || s.Unfinished() { // after a restore, no other node may have them
+	// A removed node deletes nothing. Nor does a node whose restore is unfinished, because no other node may have the files.
+	if len(old) == 0 || a.h.Member() != nil || s.Unfinished() {
 		return nil
 	}
 

@@ -14,10 +14,15 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
+// This file decides whose signatures of the audit log count. A signer is the identity key of a node, with its identity certificates (pic),
+// which the cluster's owner has issued. An export lists its signers in its header.
+
 // readSigners groups the identities in the header by the owner that certified them. The header is only the exporter's claim, so
 // only owners that the auditor knows from elsewhere count. owner is the current one; others are the claimed former ones.
 func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certificate) {
 	known := append([]*x509.Certificate{owner}, v.formerOwners...)
+	// signers gets the keys that any owner has certified, proved those of an owner that the auditor knows, and currentSigners those of the
+	// current owner.
 	v.signers = signers{}
 	v.proved = signers{}
 	v.currentSigners = signers{}

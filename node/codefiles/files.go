@@ -172,6 +172,7 @@ func (c *Files) Check() error {
 	}
 }
 
+// inMemory refuses a directory that is not on a tmpfs or ramfs.
 func (c *Files) inMemory(fd int) error {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(fd, &st); err != nil {
@@ -223,6 +224,7 @@ func (c *Files) claim(fd int) error {
 }
 
 // Put writes the code of a slot for an application, unless the file is up to date.
+// It calls write around the actual write, so that the caller can audit it.
 func (c *Files) Put(app, slot string, code []byte, d fsm.Delivery, write func(func() error) error) error {
 	uid, gid, err := owner(d)
 	if err != nil {
@@ -430,6 +432,7 @@ func list(fd int) ([]string, error) {
 }
 
 // owner finds the user and group that a file is to belong to, on this node.
+// A name that is not known is taken as a numeric ID.
 func owner(d fsm.Delivery) (uid, gid int, err error) {
 	uid = os.Getuid()
 	gid = os.Getgid()

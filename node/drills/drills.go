@@ -198,7 +198,8 @@ func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
 	return s
 }
 
-// Reports returns the commands that record the result of each key. A drill counts only if the current recovery code and cards have opened it.
+// Reports returns the commands that record the result of each key. opens identifies the recovery code and cards that have opened the backup. A
+// drill counts only if they are the current ones.
 func Reports(d syncpkg.Drill, s *fsm.State, opens string) []fsm.Command {
 	return reportsAt(d, s, opens, s.Index)
 }
@@ -208,6 +209,8 @@ func (l *List) Reports(d syncpkg.Drill, s *fsm.State) []fsm.Command {
 	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
 }
 
+// reportsAt groups the results by slot and outcome. opens identifies the recovery code and cards that open the backup, and index is the log
+// index at which the backup was created.
 func reportsAt(d syncpkg.Drill, s *fsm.State, opens string, index uint64) (reports []fsm.Command) {
 	if s.Protocol() < fsm.ProtocolExpected || opens != catalog.Opens(s) {
 		return nil

@@ -19,12 +19,12 @@ import (
 const Path = "/node/v1/hsms"
 
 const (
-	refreshInterval = time.Minute     // the maximum age of a node's report
-	pollInterval    = 2 * time.Second // between checks for nodes that are due
-	requestTimeout  = 8 * time.Second // for one node, which may have to ask a slow device
-	ownAge          = 30 * time.Second
-	ownAgeNow       = time.Second
-	maxRequests     = 8 // at once
+	refreshInterval = time.Minute      // the maximum age of a node's report
+	pollInterval    = 2 * time.Second  // between checks for nodes that are due
+	requestTimeout  = 8 * time.Second  // for one node, which may have to ask a slow device
+	ownAge          = 30 * time.Second // how long this node's own report is cached
+	ownAgeNow       = time.Second      // the same, for a request that asks the modules again
+	maxRequests     = 8                // at once
 )
 
 // Others are the other nodes.
@@ -45,8 +45,8 @@ type HSMs struct {
 
 	mu      sync.Mutex
 	reports map[string]Report    // by node
-	stored  map[string]Report    // by node
-	asked   map[string]time.Time // by node
+	stored  map[string]Report    // by node: what this process has last written to the store
+	asked   map[string]time.Time // by node: when it was last asked
 }
 
 // New loads the stored reports. own lists the HSMs of this node; with now it also looks for tokens that its modules do not show yet.

@@ -10,8 +10,9 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// The self-test stores about twenty keys for a moment. Some HSMs keep destroyed keys until an officer purges them, and PKCS#11 does
-// not show that. So a result that is settled is not renewed by the self-test, but by a recheck that stores nothing.
+// This file avoids repeating the self-test, which stores about twenty keys for a moment. Some HSMs keep destroyed keys until an officer purges
+// them, and PKCS#11 does not show that. So once a result is reliable (see settled), a recheck renews it: a shorter test that stores nothing.
+// The self-test runs again if the outcome of the recheck changes.
 
 // selfTestInterval is how long rechecks can stand in for the self-test. They miss policies on stored keys and on single kinds of keys,
 // and a token without session objects allows none.
@@ -39,7 +40,8 @@ func (m *Modules) beginRoutine(ctx context.Context, token *hsm.Token, tested []h
 	return r
 }
 
-// stillHolds reports whether a result that is due needs no new self-test, and then notes that under name.
+// stillHolds reports whether a result that is due can do without a new self-test. It runs a recheck if one is due, and stores the time of a
+// successful one with the result, under name. opened is as in testResult.due.
 func (m *Modules) stillHolds(ctx context.Context, token *hsm.Token, t testResult, opened time.Time, name string) bool {
 	if opened.IsZero() || !t.settled(opened) || time.Since(t.Time) > selfTestInterval {
 		return false

@@ -56,6 +56,7 @@ func (m *Modules) Test(ctx context.Context) {
 	}
 }
 
+// testModule tests the open tokens of a module, or only the first if all behave alike.
 func (m *Modules) testModule(ctx context.Context, mod *hsm.Module) {
 	health := m.around.Health()
 	here := m.around.Slots.Here()
@@ -100,7 +101,8 @@ func (m *Modules) newResult(info hsm.Info) (rec testResult, uniform bool) {
 // tokenResultKey returns the store key for the result of a token.
 func tokenResultKey(module, serial string) string { return module + "/" + serial }
 
-// due reports whether a token needs another test. opened is zero if its abilities cannot change.
+// due reports whether a token needs another test. opened is when its module was started or its slot was opened, whichever is later. It is zero
+// for a module whose abilities no policy can change.
 func (t testResult) due(opened time.Time) bool {
 	if opened.IsZero() { // such a module can copy keys by ECDH, so a failure had another cause, such as a full disk
 		return time.Since(t.Time) > time.Minute &&

@@ -89,6 +89,7 @@ func (m *Modules) Equip(ctx context.Context) {
 				mixed[here.Label] = now
 				m.around.Slots.Reattest(here.Module)
 			}
+			// Create the key only on an open token that lacks it and needs it, once all nodes can use it, and not right after a failure.
 			if time.Now().Before(next[here.Label]) || s.Protocol() < protocolWrapping || here.State != fsm.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue

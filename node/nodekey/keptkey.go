@@ -66,8 +66,8 @@ func CheckPassphrase(passphrase []byte) error {
 	return nil
 }
 
-// readPassphrases returns what a file can mean: its bytes without the line ending and, if that differs, its text without what
-// editors add. The first must remain, because a passphrase can have been set from the same file.
+// readPassphrases returns the passphrases that a file can stand for: its exact bytes without the line ending and, if that differs, its text
+// without what editors add. The exact form is needed because the passphrase may have been set from the same file.
 func readPassphrases(path string) ([][]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {

@@ -121,6 +121,7 @@ func removeFile(path, dir string) error {
 // MinPassphrase is the shortest passphrase of a node key, in characters.
 const MinPassphrase = minPassphrase
 
+// Unseal opens the node key in node.key.sealed, with the passphrase or with the TPM.
 func (k *Key) Unseal(passphrase []byte) error {
 	kept, err := readSealed(k.path(sealedFile))
 	if err != nil {

@@ -196,6 +196,7 @@ func (k *Key) gcm() (cipher.AEAD, error) {
 	return k.aead, nil
 }
 
+// Seal encrypts a secret under the node key. The result opens only under the same name.
 func (k *Key) Seal(name string, plain []byte) ([]byte, error) {
 	aead, err := k.gcm()
 	if err != nil {
@@ -204,6 +205,7 @@ func (k *Key) Seal(name string, plain []byte) ([]byte, error) {
 	return aead.Seal(nil, nil, plain, []byte(name)), nil
 }
 
+// Open reverses Seal.
 func (k *Key) Open(name string, sealed []byte) ([]byte, error) {
 	aead, err := k.gcm()
 	if err != nil {
@@ -219,6 +221,7 @@ func (k *Key) Open(name string, sealed []byte) ([]byte, error) {
 // Protector returns the protector that the node reports to the cluster.
 func (k *Key) Protector() string { return k.Where().Protector }
 
+// Where describes what protects the node key, and says why it is sealed, if it is.
 func (k *Key) Where() Sealing {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -43,13 +43,16 @@ func (a *Accounts) limitOf(name string) (*guess.Limit[guessed], guessed) {
 	return a.unknown, guessed{name: name}
 }
 
-// beginTry waits for the other attempts on a secret, and fails if it may not be tried now. The caller counts a failure before it leaves.
+// beginTry waits until no other attempt on a secret runs, and fails if the secret may not be tried now. The caller counts a failure before it
+// calls leave.
 func (a *Accounts) beginTry(ctx context.Context, limit *guess.Limit[guessed], key guessed) (leave func(), err error) {
 	if leave, err = limit.Turn(ctx, key); err != nil {
 		return nil, err
 	}
 
-	reported, _ := a.reported.Load(key.name) // before the state, which has a lock by the time it is noted here
+	// reported is the count for which this node has replicated a lock. If the state no longer lists that lock, somebody has lifted it. Read
+	// reported before the state: it is stored only once the state has the lock, so a new lock is never mistaken for a lifted one.
+	reported, _ := a.reported.Load(key.name)
 	lock, listed := a.lock(key.name)
 	if !listed && reported == limit.Record(key, time.Now()) { // the lock was lifted
 		limit.Reset(key)

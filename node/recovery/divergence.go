@@ -104,7 +104,7 @@ func (v *Split) addChanges(audit []fsm.Entry) {
 	}
 }
 
-// keysBeside returns the keys of a state that are not among some fingerprints, which are given by slot.
+// keysBeside returns the keys in s that the other side lacks. known has the other side's fingerprints, by slot.
 func keysBeside(s *fsm.State, known map[string][]string) []LostKey {
 	list := []LostKey{}
 	for _, label := range slices.Sorted(maps.Keys(s.Keys)) {

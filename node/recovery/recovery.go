@@ -136,12 +136,13 @@ func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
 	return v, nil
 }
 
+// remains describes what would be lost if the node here continued alone, and whether it may. reach says how far its own log goes.
 func remains(s *fsm.State, status cluster.Status, here string, reach cluster.Reach, seen map[string]acts.Seen) Remains {
 	v := Remains{Node: here, Majority: status.Quorum, Lost: []LostKey{}, Nodes: []RemainsNode{}}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == here })
 	lost := s.HeldOnlyBy(others)
-	up := 0
-	obstructed := false
+	up := 0             // voters that are known to run
+	obstructed := false // some node runs, but cannot work with this one or cannot vote
 
 	best := reach
 	listed := map[string]int{}

@@ -16,7 +16,8 @@ const TempPattern = files.TempPattern
 // WriteFile writes a file whole and durably, or not at all.
 func WriteFile(path string, b []byte) error { return files.Write(path, b, 0o600) }
 
-// WipeFile overwrites a file once and removes it. File systems and disks may still keep older copies of its blocks.
+// WipeFile overwrites the first 32 bytes of a file, the size of a node key, and removes it. File systems and disks may still keep older copies
+// of its blocks.
 func WipeFile(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
