@@ -63,6 +63,7 @@ also with warnings.`,
 			for _, n := range slots {
 				check.SlotID = int(n)
 				r := agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
+				// Earlier versions took the spaces around a PIN for a part of it, so the client may have been enrolled with them.
 				if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
 					check.PIN = []byte(padded)
 					r = agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
@@ -241,6 +242,7 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	return w.Flush()
 }
 
+// some lists up to limit items, made safe for the terminal.
 func some[T ~string](items []T, limit int) string {
 	var names []string
 	for _, item := range items {

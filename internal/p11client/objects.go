@@ -22,7 +22,7 @@ const (
 	SecretKey
 )
 
-// Hidden reports whether objects of the class need the PIN.
+// Hidden reports whether objects of the class are hidden from a program until it has logged in with the PIN.
 func (c Class) Hidden() bool { return c == PrivateKey || c == SecretKey }
 
 // The types of secret keys that clients create. Other programs may have given HMAC keys a type such as "HMAC-SHA256".
@@ -38,7 +38,7 @@ type Usage uint8
 const (
 	UseSign    Usage = 1 << iota // for a public key: verify
 	UseDecrypt                   // for a public key: encrypt
-	UseVerify                    // of a secret key, as the next
+	UseVerify                    // this and UseEncrypt are for secret keys
 	UseEncrypt
 	UseWrap
 	UseUnwrap
@@ -54,10 +54,10 @@ type Details struct {
 	Extractable bool   `cbor:"3,keyasint,omitempty"`
 	WrapTrusted bool   `cbor:"4,keyasint,omitempty"`
 	AlwaysAuth  bool   `cbor:"5,keyasint,omitempty"`
-	Fixed       bool   `cbor:"6,keyasint,omitempty"` // it cannot be modified
-	Lasting     bool   `cbor:"7,keyasint,omitempty"` // it cannot be destroyed
-	Start       string `cbor:"8,keyasint,omitempty"` // eight digits, as the next
-	End         string `cbor:"9,keyasint,omitempty"`
+	Fixed       bool   `cbor:"6,keyasint,omitempty"`  // it cannot be modified
+	Lasting     bool   `cbor:"7,keyasint,omitempty"`  // it cannot be destroyed
+	Start       string `cbor:"8,keyasint,omitempty"`  // CKA_START_DATE, as YYYYMMDD
+	End         string `cbor:"9,keyasint,omitempty"`  // CKA_END_DATE, likewise
 	Unmet       string `cbor:"10,keyasint,omitempty"` // the attributes that the key was created without, although its program asked for them
 }
 
@@ -132,7 +132,7 @@ type Generate struct {
 	Temporary   bool      `cbor:"10,keyasint,omitempty"`
 	Subject     []byte    `cbor:"11,keyasint,omitempty"`
 	Asked       []Asked   `cbor:"12,keyasint,omitempty"`
-	Beside      []string  `cbor:"13,keyasint,omitempty"` // of a temporary key: a node that lacks one of these keys answers NoKey
+	Beside      []string  `cbor:"13,keyasint,omitempty"` // for a temporary key: the wrapping keys that its node must have; a node that lacks one answers NoKey
 }
 
 // Keep makes a temporary key of the same client permanent.

@@ -150,6 +150,7 @@ func (a *agent) reload() {
 // reloadLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
 func (a *agent) reloadLocked() {
 	file, err := os.Stat(cmp.Or(a.Credential, store(a.Dir).path(enrollmentFile)))
+	// Nothing is to be done if the last read has succeeded, and the file is unchanged.
 	if err == nil && a.loadErr == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
 		return
 	}

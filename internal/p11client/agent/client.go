@@ -61,6 +61,7 @@ func (c *client) failoverClient() failover.Client {
 func (c *client) handleWelcome(w p11client.Welcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// Ignore a node without a majority, an empty reply, and a node that is behind the known state: see staleIndexWindow.
 	if !w.Current || len(w.Nodes) == 0 || (w.Index < c.state.Index && time.Since(c.confirmed) < staleIndexWindow) {
 		return
 	}
@@ -75,11 +76,11 @@ func (c *client) handleWelcome(w p11client.Welcome) {
 		}
 		c.log.Info("the client or its cluster has changed", "nodes", names, "rights", w.Rights)
 		c.slot.Update(c.failoverClient())
-	} else if c.saveErr == nil && w.Index >= old.Index {
+	} else if c.saveErr == nil && w.Index >= old.Index { // a write is needed only to repeat a failed one, or for the lower index after a restore
 		return
 	}
 
-	if c.state.Replicas {
+	if c.state.Replicas { // the agent of a replica stores nothing
 		return
 	}
 
@@ -131,6 +132,7 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	e := c.state
 	c.mu.Unlock()
 
+	// There are three reasons to renew: an earlier renewal is unfinished, the certificate is old enough, or the cluster does not know it.
 	if e.Next == nil && !renewalDue(e.Certificate.Leaf) && (e.Previous == nil || !c.knownOnlyByPrevious(ctx)) {
 		return nil
 	}

@@ -92,6 +92,7 @@ func (f CredentialFile) Create(ctx context.Context, code p11client.EnrollmentCod
 	}
 
 	return f.write(code, f.PIN == "", show, func(p pendingEnrollment) (e enrollment, err error) {
+		// The file may exist only if an earlier attempt with this code has written it.
 		if old, err := readCredential(f.Path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old.Secret, p.Secret) {
 			return e, f.exists()
 		}

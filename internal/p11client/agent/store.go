@@ -40,8 +40,8 @@ type enrollment struct {
 
 	Secret      []byte      `json:"secret"` // also identifies the enrollment
 	Certificate *credential `json:"certificate"`
-	Previous    *credential `json:"previous,omitempty"`
-	Next        *credential `json:"next,omitempty"` // during a renewal
+	Previous    *credential `json:"previous,omitempty"` // the certificate before the last renewal, for nodes that do not know the current one
+	Next        *credential `json:"next,omitempty"`     // during a renewal
 }
 
 func (e enrollment) complete() bool {

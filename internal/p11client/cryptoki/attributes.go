@@ -181,6 +181,8 @@ var usageAttributes = map[uint64]p11client.Usage{pkcs11.CKA_SIGN: p11client.UseS
 // ofPrivateHalf maps the usages of a public key to those that its Object has: the ones of the private key.
 var ofPrivateHalf = map[uint64]p11client.Usage{pkcs11.CKA_VERIFY: p11client.UseSign, pkcs11.CKA_ENCRYPT: p11client.UseDecrypt, pkcs11.CKA_WRAP: p11client.UseUnwrap}
 
+// usageAttribute returns the value of a usage flag such as CKA_SIGN, and whether the object has that attribute. A secret key has all of
+// them, and every key has CKA_DERIVE. Otherwise a public key has those in ofPrivateHalf, and a private key has the rest.
 func (o *object) usageAttribute(typ uint64, usage p11client.Usage) ([]byte, bool) {
 	counterpart, public := ofPrivateHalf[typ]
 	if o.Class == p11client.PublicKey && public {

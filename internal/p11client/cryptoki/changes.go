@@ -386,7 +386,8 @@ func (c *call) destroy() error {
 	}
 
 	if o.onToken() {
-		if err := c.requireWritable(); err != nil || (o.Details.Fixed && handle != o.handle) { // the nodes have destroyed this original
+		// A handle from before a freeze stands for the original, which the nodes have destroyed already. The frozen copy must stay.
+		if err := c.requireWritable(); err != nil || (o.Details.Fixed && handle != o.handle) {
 			return err
 		}
 		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})

@@ -38,7 +38,8 @@ func newObject(o p11client.Object, handle uint64) *object {
 
 func (o *object) onToken() bool { return o.handle&tokenBit != 0 }
 
-// handleOf returns the handle of a token object, which is the same with every agent and node. It is positive as a Java long.
+// handleOf returns the handle of a token object, which is the same with every agent and node. It consists of tokenBit, 60 bits of the hash
+// of the Ref, and two bits for the class. The top bit is clear, so it is positive as a Java long.
 func handleOf(o p11client.Object) uint64 {
 	sum := sha256.Sum256([]byte(o.Ref))
 	handle := tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
@@ -62,7 +63,7 @@ func sessionObject(record field) *object {
 
 // An index looks up the objects of one snapshot of the slot.
 type index struct {
-	of       *p11client.Objects
+	of       *p11client.Objects // the snapshot that it indexes
 	all      []*object
 	byHandle map[uint64]*object
 	byID     map[string][]*object

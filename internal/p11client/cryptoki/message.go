@@ -104,8 +104,8 @@ type mechanism struct {
 	pointee   []byte // what the parameter points to: the label of OAEP, the IV of GCM, or the public point of ECDH
 	aad       []byte // of GCM
 
-	// complete is false for the first release of the module. That follows no pointers of GCM, and does not send the size of the input
-	// when it asks for that of the output.
+	// complete is false for the first release of the module, which does not follow the pointers in the parameter of GCM, and does not send
+	// the size of the input when it asks for the size of the output.
 	complete bool
 }
 
@@ -133,6 +133,7 @@ func (r *reply) appendTo(b []byte) []byte {
 		reusable = 1
 	}
 
+	// The length of the message, which is set below, and two fields without data. An empty field then ends the records.
 	b = appendWords(b, 0, r.rv, 0, reusable, 0)
 	for _, f := range r.records {
 		b = f.appendTo(b)

@@ -36,7 +36,7 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 	for number, a := range algorithms {
 		sizes := keySizes[a.keyType]
 		has := a.keyType != ckkMLDSA
-		if own, limited := newKeySizes[a.keyType]; limited && a.scheme == "" {
+		if own, limited := newKeySizes[a.keyType]; limited && a.scheme == "" { // only the mechanisms that create keys have no scheme
 			sizes = own
 		} else if a.scheme == p11client.ECDH {
 			sizes = p11client.Sizes{256, 384}

@@ -181,6 +181,7 @@ func (op *operation) add(data []byte, last bool) error {
 		if algorithms[op.Mechanism].secret() {
 			limit = p11client.MaxSecret
 		}
+		// The limit does not apply to the last part of a verification with a public key: that input is neither stored nor sent to a node.
 		if op.Input = slices.Concat(op.Input, data); len(op.Input) > limit && (op.Public == nil || op.Kind != verifying || !last) {
 			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "this mechanism takes at most %d bytes", limit)
 		}
@@ -266,6 +267,7 @@ func (c *call) finish(op *operation) error {
 		return op.verify(second.data)
 	}
 
+	// room is the size of the program's buffer. A plain text can be shorter than op.Size, so a decryption runs before room is judged.
 	room := input.number
 	query := second.number != 0
 	if query || (room < uint64(op.Size) && op.Kind != decrypting) {

@@ -19,6 +19,7 @@ func (c *call) explainSearch(t template, found []byte) {
 	case len(found) > 0:
 	case class == pkcs11.CKO_DATA:
 		c.explain("nothing was found: clients have no data objects")
+	// Only two kinds of searches are explained below: those for a private or secret key, and those for a label without a class.
 	case class != pkcs11.CKO_PRIVATE_KEY && class != pkcs11.CKO_SECRET_KEY && (class != unavailable || label == ""):
 	case len(c.proof) == 0:
 		c.explain("no key was found: the program has not logged in with the client's PIN")

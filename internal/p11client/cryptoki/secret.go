@@ -143,6 +143,7 @@ func (c *call) cipher(op *operation, last bool) error {
 	if err := op.checkLength(len(data), last); err != nil {
 		return err
 	}
+	// input.number is the size of the program's buffer. With padding to remove, the size of the output is known only after the decryption.
 	if uint64(size) > input.number && !(op.unpads() && last) {
 		c.results = []field{{number: uint64(size)}}
 		return nil
@@ -244,6 +245,7 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	g.Bits = 8 * int(min(size, 1<<20))
 	g.Asked = t.asked(p11client.SecretKey)
 	for attribute, usage := range usageAttributes {
+		// Each usage that the type allows is on by default, except wrapping and unwrapping.
 		if t.flag(attribute, usage&p11client.UseWrapping == 0) {
 			g.Usage |= usage & possible
 		}

@@ -175,6 +175,7 @@ func (c *call) run(ctx context.Context) error {
 		}
 	}
 
+	// The first release of the module sends this function without arguments.
 	if c.function == "C_GenerateKey" && len(c.arguments.rest) == 0 {
 		return errFirstModule
 	}

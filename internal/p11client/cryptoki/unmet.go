@@ -52,14 +52,15 @@ func (t template) asked(class p11client.Class) (list []p11client.Asked) {
 	return list
 }
 
-// lacks returns those attributes for its class that an object does not have.
+// lacks returns the attributes that were asked for the object's class, and that the object does not have with the asked value.
 func (o *object) lacks(asked []p11client.Asked) []p11client.Asked {
 	return slices.DeleteFunc(slices.Clone(asked), func(a p11client.Asked) bool {
 		value, has := o.attribute(a.Type)
 		if !has {
 			value = nil
 		}
-		partly := a.Type == pkcs11.CKA_COPYABLE && o.onToken() // clients cannot copy it, but programs on the nodes can
+		// Neither value of CKA_COPYABLE fully holds for a token object: clients cannot copy it, but programs on the nodes can.
+		partly := a.Type == pkcs11.CKA_COPYABLE && o.onToken()
 		return a.Class != o.Class || (a.Value == digestOf(a.Type, value) && !partly)
 	})
 }
@@ -103,7 +104,8 @@ func (c *call) reportUnmet(asked []p11client.Asked, o p11client.Object, handle u
 	}
 }
 
-// askedOfCopy returns what a template asks of a copy, with what it leaves of the original's template.
+// askedOfCopy returns the attributes that are asked of a copy: those of its template t, and those of the original's template that t does not
+// replace.
 func (o *object) askedOfCopy(t template) []p11client.Asked {
 	left := slices.DeleteFunc(slices.Clone(o.Asked), func(a p11client.Asked) bool {
 		_, replaced := t.get(a.Type)

@@ -29,7 +29,7 @@ type query[Q, R any] struct {
 	key        string           // the key that it uses, if any
 	nodes      []*node          // the candidates
 	frame      []byte           // the encoded request
-	nodeFrames map[*node][]byte // instead of frame, for these nodes
+	nodeFrames map[*node][]byte // replaces frame for a node that needs its own request, such as a listing that names the version last received from it
 	failFast   bool             // give up as soon as each node has failed, instead of retrying until RetryTimeout
 }
 
@@ -38,8 +38,8 @@ func (q query[Q, R]) kind() requestKind { return requestKind{q.op.Name, q.key} }
 // An attempt is an exchange that counts toward the load of its node.
 type attempt struct {
 	exchange
-	queuePosition int  // the result of addPending
-	hasPermit     bool // it holds a place in the semaphore node.inFlight
+	queuePosition int  // the requests pending on the node when this one began, including this one; at 1, its time includes no wait for others
+	hasPermit     bool // it holds one of the maxRequests places in the semaphore node.inFlight, and must release it
 }
 
 // A result is the outcome of an attempt.

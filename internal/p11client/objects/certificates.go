@@ -76,6 +76,8 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	return p, err
 }
 
+// planStoreCertificate plans to store a certificate under the names n. A slot keeps each certificate once, so storing it again can only
+// change its names.
 func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 	if len(der) > fsm.MaxOrdered {
 		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), fsm.MaxOrdered)
@@ -98,6 +100,7 @@ func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 			return plan{}, p11client.Errorf(p11client.KeyDenied, "the certificate belongs to a key that the client %s may not use", c.client.Name)
 		case same && !pending:
 			return unchanged(have.object()), nil
+		// Other names are accepted only if they attach the certificate to its key, to which it is not attached yet.
 		case !same && (c.owner(to) == nil || c.owner(have) != nil):
 			return plan{}, p11client.Errorf(p11client.Conflict,
 				"the slot has this certificate already, as %s, and keeps each one once: rename or remove it", names{have.Label, have.ID})
@@ -131,8 +134,8 @@ func (c *certificate) String() string {
 	return fmt.Sprintf("the certificate with SHA-256 %s (%s)", c.ref, keyforms.HeldCertificate(c.Certificate).Subject)
 }
 
-// neededElsewhere reports whether another node has the certificate for a key that the client may not use, and this node does
-// not. The order would reach that node, but is checked only against this node's token.
+// neededElsewhere reports whether another node uses the certificate for a key that the client may not use, while this token lacks that key
+// or does not use the certificate for it. The order would reach the other node, but is checked only against this node's token.
 func (v *clientView) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.Keys {
@@ -158,7 +161,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 
 	var order fsm.CertificateOrder
-	var own *key // the key that it certifies, or that has its ID
+	var own *key // the key that cert certifies, or else an affected key with the ID of cert
 	if _, known := c.reportedKey(cert.certifies); known && !c.destroyed(cert.certifies) {
 		var err error
 		if own, err = c.keyToChange(cert.certifies); err != nil {
@@ -169,7 +172,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	n := names{cert.Label, cert.ID}
 	if store {
 		order = fsm.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
-		c.state.Spare(&order)
+		c.state.Spare(&order) // clears the fields that a member with an older version could not read
 	}
 
 	after := c.reindex(withOrders(c.objects, map[string]fsm.CertificateOrder{cert.ref: order}))
@@ -192,13 +195,14 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		was = own.record()
 		order.Key = own.fingerprint
 	} else {
-		want.Class = "" // without a key it may share no label
+		want.Class = "" // only key pairs may share a label, so a certificate without a key may not
 	}
 
 	if err := c.checkNamesFree(want, was); store && err != nil { // programs would mistake it for another key's certificate
 		return plan{}, err
 	}
 
+	// A change that gives a key a certificate or another purpose must be authorized as the import of a certificate.
 	list := actList{act}
 	if own != nil && store {
 		if list, err = c.actsForCertificate(after.keys[own.fingerprint], cert, act); err != nil {
@@ -208,6 +212,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
 
+	// A certificate that is taken from its key, by a removal or by another ID, is recorded in the key's history.
 	var keep *fsm.RemovedCertificate
 	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
 		if len(have.DER) > fsm.MaxKeptSize {
@@ -251,10 +256,10 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 	return actList{act}, nil
 }
 
-// orderCertificate makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
-// keep is the certificate that the order takes from its key, which is recorded first.
+// orderCertificate makes the nodes carry out a certificate order. The order is replicated, so nothing is lost if some nodes can only do so
+// later. keep is the certificate that the order takes from its key, or nil. It is recorded in the key's history first.
 func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *fsm.RemovedCertificate) error {
-	if keep != nil && c.state.Protocol() < fsm.ProtocolRemoved {
+	if keep != nil && c.state.Protocol() < fsm.ProtocolRemoved { // a member is too old for a replicated record, so this node keeps it
 		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
 			return acts.Refusing(err)
 		}
@@ -277,6 +282,8 @@ func (c *change) orderCertificate(ctx context.Context, act, ref string, order fs
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})
 
+	// If another node refuses a new certificate (see recheck.go), the cluster replaces the order by a later one that removes the
+	// certificate, and that belongs to no client.
 	if now := last.inventories()[c.node].Orders[ref]; order.Adds && now.Index > index && len(now.DER) == 0 && now.Client == "" {
 		return acts.Refusing(p11client.Errorf(p11client.KeyDenied,
 			"on another node, this would change the certificates of a key that the client %s may not use", c.client.Name))

@@ -29,16 +29,16 @@ type change struct {
 	*clientView
 	o            *Objects
 	token        *hsm.Token
-	tokenObjects hsm.Objects // unlike the view, excludes the orders that the node has yet to carry out
+	tokenObjects hsm.Objects // what the token holds now; the view also anticipates the orders that the node has yet to carry out
 }
 
 type actList []acts.Act
 
 // A plan is a change that has passed the checks.
 type plan struct {
-	acts     actList  // all are required to run it; empty if there is nothing to record
+	acts     actList  // each must be authorized before the plan runs; empty if there is nothing to record
 	claims   []string // the keys and names to lock
-	newNames names    // that an object gets; the token is searched for them before the plan runs
+	newNames names    // the names that an object gets; the token is searched for them before the plan runs
 	// run gets the ID of the last act. Its errors mean that something may have changed, unless they are refusals.
 	run func(ctx context.Context, act string) ([]p11client.Object, error)
 }
@@ -97,10 +97,12 @@ func (o *Objects) change(ctx context.Context, client fsm.SigningClient, id p11cl
 // replan plans a change again within its act, unless the inputs of the checks are unchanged.
 func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
 	next, err := c.o.beginChange(ctx, c.client, p.newNames)
+	// The inputs are the token's objects, the client's view of the state, and the key lists of the other clients.
 	if err != nil || (next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients)) {
 		return p, err
 	}
 	now, err := planner(next)
+	// The acts of p are already authorized and recorded, so a plan that needs other acts must start over.
 	if err == nil && !reflect.DeepEqual(now.acts, p.acts) {
 		err = busy("the object has changed in the meantime")
 	}
@@ -132,8 +134,8 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 	return acts.Created(objects[0].Ref)
 }
 
-// beginChange returns a change to plan with. It lists the token again, because its references are stale after a restart of its module.
-// It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
+// beginChange returns a change to plan with. It lists the token again, because references to objects are stale after a restart of the
+// PKCS#11 module. It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
 func (o *Objects) beginChange(ctx context.Context, client fsm.SigningClient, wanted names) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.openToken(client.Slot)

@@ -79,8 +79,8 @@ func (v *clientView) inAnyKeyList(name string) bool {
 	return false
 }
 
-// nameConflict returns a label or ID in want that conflicts with the key other, and why. was has the object's present names, which are not
-// checked again.
+// nameConflict returns a label or ID in want that conflicts with the key other, and the words for the error message. was has the object's
+// present names, which are not checked again.
 func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) {
 	label := want.Label
 	id := want.ID
@@ -98,6 +98,7 @@ func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) 
 		return label, "has the label"
 	}
 
+	// A client's key list does not distinguish labels, IDs and fingerprints, so a name can also conflict with a name of another kind.
 	for _, name := range []string{label, id} {
 		switch {
 		case !hasName(other, name) || hasName(was, name):
@@ -111,15 +112,15 @@ func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) 
 	return "", ""
 }
 
-// mayShareWith reports whether the client may give another key the label of a key pair. Otherwise it could confuse the programs that
-// look for a key which it may not use.
+// mayShareWith reports whether the client may give another key the label of the key pair other. The client must not be limited to named
+// keys, and must be allowed to use other. Otherwise it could confuse the programs that look for other by its label.
 func (v *clientView) mayShareWith(other fsm.Held) bool {
 	h, reported := v.reportedKey(other.Fingerprint)
 	return len(v.client.Keys) == 0 && (!reported || v.mayUse(h))
 }
 
-// checkNamesFree refuses names that an object may not have beside the keys of the slot, on any node. IDs are unique. Key pairs may
-// share a label, unless a client's list has it.
+// checkNamesFree refuses the names in want if they conflict with a key of the slot on any node. IDs are unique. Key pairs may share a label,
+// unless a client's key list has that label. was is the key that has the object's present names, or zero for a new object.
 func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 	conflict := func(other fsm.Held) (name string, err error) {
 		name, why := v.nameConflict(want, was, other)
@@ -139,14 +140,16 @@ func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 		}
 	}
 
-	var later error
+	var later error // a conflict that ends by itself; reported only if there is no lasting one
 	for node, inv := range v.inventories() {
 		for fp, other := range inv.Keys {
 			switch name, err := conflict(other); {
 			case err == nil:
 			case !v.renamedElsewhere(node, fp):
 				return err
-			case was.Fingerprint != "": // two keys that have swapped names would wait for each other there; a new key only waits
+			// The other key has given up the name here, and node has yet to follow. A new key can wait for that during its copy. A renaming
+			// must be retried later, because two keys that swap names would wait for each other on that node.
+			case was.Fingerprint != "":
 				later = p11client.Errorf(p11client.Unavailable, "the name %q is free once %s has followed the renaming of another key", name, node)
 			}
 		}
@@ -215,7 +218,8 @@ func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 	return n
 }
 
-// renamedElsewhere reports whether node has yet to follow a change of a key that this node has already, and will do so automatically.
+// renamedElsewhere reports whether node still has earlier names or certificates of a key, this node has the latest ones, and synchronization
+// will update node automatically.
 func (v *clientView) renamedElsewhere(node, fingerprint string) bool {
 	behind := slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
 	return behind && v.slot.Sync.ByItself() && v.isUpToDate(v.node, fingerprint)
@@ -293,7 +297,7 @@ func (v *clientView) checkNames(e effect) error {
 	return v.checkNamesFree(e.after, e.before)
 }
 
-// checkPurpose refuses a new purpose that only a crypto officer may set, or that the client may not use.
+// checkPurpose refuses a new purpose that the client may not use, or that is less strict than before, which only a crypto officer may set.
 func (v *clientView) checkPurpose(e effect) error {
 	switch {
 	case e.purpose == e.was:

@@ -11,18 +11,19 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// findShadowedKeys returns the keys that are not listed, because other nodes have an older key of the client under their name. The agent
-// merges the listings of such nodes, so a program would find both, and use either. Keys that one node holds side by side, or that
-// are accepted where they are, are intended. But a secret key that cannot be copied must not take the label of one that more nodes
-// have: data under it would depend on fewer HSMs.
+// findShadowedKeys returns the fingerprints of the keys that are not listed, because an older key of the client has the same name on another
+// node. The agent merges the listings of all nodes, so a program would find both keys, and use either.
+//
+// Two cases count as intended, and stay listed: one token holds both keys, or a person has accepted the younger key where it is. The first
+// case has an exception. A secret key that cannot be copied must not take the label of a key that more nodes have, because data that is
+// encrypted under that label would depend on fewer HSMs.
 func (v *clientView) findShadowedKeys() map[string]bool {
 	type name struct{ class, id, label string }
 	var copies []fsm.Held
 	inventories := slices.Collect(maps.Values(v.inventories()))
-	holders := map[string]int{}
-
+	holders := map[string]int{} // the number of nodes that have each key
 	secret := map[string]bool{}
-	tokens := 0
+	tokens := 0 // the number of nodes that have any key
 	for _, inv := range inventories {
 		tokens += min(1, len(inv.Keys))
 		for fp, h := range inv.Keys {
@@ -33,7 +34,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 		}
 	}
 
-	// A key pair that all tokens have needs no further look. That is nearly every key.
+	// A key pair that all tokens have need not be compared. That is nearly every key.
 	maps.DeleteFunc(holders, func(fp string, n int) bool { return n == tokens && !secret[fp] })
 	for fp := range holders {
 		for _, inv := range inventories {
@@ -53,7 +54,7 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 	for _, h := range copies {
 		_, accepted := v.state.Acceptance(v.client.Slot, h.Fingerprint)
 		for _, n := range []name{{h.Class, h.ID, ""}, {h.Class, "", h.Label}} {
-			if n.id == "" && (n.label == "" || h.MayShareLabel()) {
+			if n.id == "" && (n.label == "" || h.MayShareLabel()) { // no name, or a label that key pairs may share
 				continue
 			}
 			oldest[n] = cmp.Or(oldest[n], h.Fingerprint)

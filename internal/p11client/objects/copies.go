@@ -91,6 +91,8 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 	}
 
 	need := c.requiredCopies()
+	// A key that would never reach enough tokens needs the right for single copies. Two tokens are the minimum, even if the slot waits for
+	// fewer.
 	if c.countTokens(ever) < max(need, 2) {
 		if err := c.checkSingleCopy(key, lasting); err != nil {
 			return 0, err
@@ -104,9 +106,10 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 	return need, nil
 }
 
-// checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
+// checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that. reasons
+// say why the other nodes would not get the change.
 func (c *change) checkSingleCopy(key fsm.Held, reasons []string) error {
-	// another node may be able to send it
+	// Unsupported lets the agent try another node, whose HSM may be able to send the key. A cause that holds for the whole slot is final.
 	code := p11client.Unsupported
 	why := strings.Join(slices.Compact(reasons), "; ")
 	switch sync := c.slot.Sync; {
@@ -129,11 +132,13 @@ func (c *change) checkSingleCopy(key fsm.Held, reasons []string) error {
 func (c *change) copiesForRename(k *key) (int, error) {
 	h, _ := c.reportedKey(k.fingerprint)
 	holders := c.participants(func(node string) bool { return c.nodeHasKey(node, k.fingerprint) })
+	// following are the holders that get the new names without a person's help.
 	following := c.participants(func(node string) bool {
 		return node == c.node || (c.nodeHasKey(node, k.fingerprint) && c.acceptsChanges(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h))
 	})
 
 	need := min(c.requiredCopies(), c.countTokens(holders))
+	// As for a new key, two tokens are the minimum, but only tokens that have the key count.
 	if c.countTokens(following) < max(need, min(2, c.countTokens(holders))) {
 		if err := c.checkSingleCopy(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
 			return 0, err

@@ -71,8 +71,8 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	})
 }
 
-// staysWithKey reports whether a certificate is in the chain of a key that the client has just failed to destroy. p11tool goes on
-// after that error.
+// staysWithKey reports whether a certificate is in the chain of a key that the client has just failed to destroy. Such a certificate must
+// stay: p11tool ignores that failure, and goes on to remove the key's certificates.
 func (c *change) staysWithKey(ref string) bool {
 	cert := c.certs[ref]
 	return cert != nil && slices.ContainsFunc(cert.keys, func(k *key) bool { return c.seesKey(k) && c.o.destroyRequested.has(c.client.Name, k.fingerprint) })
@@ -82,7 +82,7 @@ func (c *change) staysWithKey(ref string) bool {
 func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	cert := c.certs[ref]
 	switch {
-	case cert == nil && !c.isComplete() && !c.removedWithKey(ref):
+	case cert == nil && !c.isComplete() && !c.removedWithKey(ref): // another node may have the certificate
 		return plan{}, c.noCertificate(ref)
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
@@ -93,6 +93,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	return c.planCertificate(cert, false, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is removed", cert)})
 }
 
+// removedWithKey reports whether a certificate belonged to a key that the slot has destroyed.
 func (v *clientView) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
 		if d.Slot == v.client.Slot && len(ref) >= fsm.CertDigest && strings.Contains(string(d.Key.Certs), ref[:fsm.CertDigest]) {

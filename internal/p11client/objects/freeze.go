@@ -65,6 +65,7 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
 	}
 
+	// Only nodes that have got the order and have the key count toward the required copies.
 	counts := func(v *clientView, node string) bool {
 		return slices.Contains(nodes, node) && v.nodeHasKey(node, k.fingerprint)
 	}
@@ -105,8 +106,9 @@ func (v *clientView) freezePending(node, fingerprint string) bool {
 	return v.inventories()[node].Freezing[fingerprint] != 0
 }
 
-// dueFreezes returns the keys that this node can freeze now, and those that no node has any more. A key must have its current names
-// first, because they cannot change afterwards.
+// dueFreezes returns the keys whose freeze order this node can carry out now. A key must have its current names first, because they cannot
+// change afterwards, and a node with the same token may have to go first. A key that no node has any more is due as well, so that its order
+// ends.
 func (o *Objects) dueFreezes(s *fsm.State, slot string) []string {
 	me := o.h.Name()
 	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)

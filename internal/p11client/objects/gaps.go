@@ -27,6 +27,8 @@ func (v *clientView) gaps(list []p11client.Object) p11client.Gaps {
 		for ref := range v.objectsOn(node) {
 			_, oldHere := g.Outdated[ref]
 			successors, oldThere := outdated[ref]
+			// node fills a gap if it has the current form of an object that is outdated here, or an object that is missing here and has not
+			// been replaced.
 			if (oldHere && !oldThere) || (!listed[ref] && len(successors) == 0) {
 				g.Elsewhere[node] = append(g.Elsewhere[node], ref)
 			}
@@ -43,9 +45,12 @@ func (v *clientView) objectsOn(node string) map[string]bool {
 	refs := map[string]bool{}
 	for fp, h := range inv.Keys {
 		mine, has := v.inventories()[v.node].Keys[fp]
-		if !v.mayUse(h) || v.shadowedKeys()[fp] || (has && !v.mayUse(mine) && !v.isUpToDate(node, fp)) { // an earlier name gives no key
+		// The last condition covers a key that the client has lost by a renaming. The earlier name on a node that lags behind does not give
+		// it back.
+		if !v.mayUse(h) || v.shadowedKeys()[fp] || (has && !v.mayUse(mine) && !v.isUpToDate(node, fp)) {
 			continue
 		}
+		// Astray are the key's certificates that are stored under an ID that no key has.
 		for _, ref := range slices.Concat([]string{fp}, h.Certs.List(), h.Astray.List()) {
 			refs[ref] = true
 		}
@@ -71,7 +76,8 @@ func (v *clientView) removalPending(node, ref string) bool {
 	return pending && len(order.DER) == 0
 }
 
-// outdated returns Gaps.Outdated for the report of a node.
+// outdated returns the objects in a node's report that have changed elsewhere or have an order waiting, each with the certificates that
+// replace it, if any. That is the form of Gaps.Outdated.
 func (v *clientView) outdated(node string) map[string][]string {
 	inv := v.inventories()[node]
 	old := map[string][]string{}
@@ -92,7 +98,7 @@ func (v *clientView) outdated(node string) map[string][]string {
 		for _, d := range v.reports.Differences(node, fp) {
 			switch {
 			case d.Part == reconcile.PartIssuer:
-			case d.Part == reconcile.PartID:
+			case d.Part == reconcile.PartID: // a key's certificates have its ID, so they change with it
 				for _, ref := range append(h.Certs.List(), fp) {
 					mark(ref)
 				}

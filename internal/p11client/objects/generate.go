@@ -55,6 +55,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 		}
 
 		if r.Temporary {
+			// A temporary key exists on one node only, so that node must have the keys that are to wrap it.
 			for _, key := range r.Beside {
 				if h, has := c.state.Keys[client.Slot][c.node].Keys[key]; !has || !listsKey(client, h) {
 					return plan{}, p11client.Errorf(p11client.NoKey, "%s lacks the wrapping key %q", c.node, acts.Short(key))
@@ -132,7 +133,8 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 			spec.Usage = hsm.UseDecrypt
 		}
 
-		// Many programs ask for it without need, and another node's HSM may refuse a key that both signs and derives.
+		// Many programs ask for CKA_DERIVE without need, and another node's HSM may refuse a key that both signs and derives. So a signing
+		// key gets it only if the client has the right to derive.
 		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC && (r.Usage&p11client.UseSign == 0 || c.client.May(fsm.RightDerive)) {
 			spec.Usage = hsm.UseDerive
 		}
@@ -220,7 +222,8 @@ func (v *clientView) checkNewNames(n names, class string) error {
 	return nil
 }
 
-// planKey plans a permanent key, which put places on the token. If put fails, it must still return the key if one exists.
+// planKey plans a permanent key. put places the key on the token, and gets its names and its purpose. If put fails, it must still return the
+// key if one exists. asked has the attributes of the program's template, which are compared with the new key.
 func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 	put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
 	purpose, err := c.purposeOfNew(spec)
@@ -252,7 +255,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		}
 
 		k, err := put(ctx, n, purpose)
-		if k.Class == "" {
+		if k.Class == "" { // no key exists, so there is nothing to abandon
 			return nil, err
 		}
 

@@ -23,7 +23,7 @@ import (
 // An objectIndex indexes the keys and certificates of a token, except Keyferry's own. It is immutable.
 type objectIndex struct {
 	objects hsm.Objects
-	shelf   *keyforms.Shelf
+	shelf   *keyforms.Shelf         // the parsed certificates, indexed to find the chain of a key
 	keys    map[string]*key         // by fingerprint
 	certs   map[string]*certificate // by SHA-256
 }
@@ -41,7 +41,7 @@ type certificate struct {
 	hsm.Certificate // the object that has the ID of the certified key, or else the first by name
 	ref             string
 	certifies       string // the fingerprint of the key that it is for
-	keys            []*key // that have it as their own or as an issuer
+	keys            []*key // the keys that have it as their own certificate or as an issuer
 }
 
 // reindex indexes the token as it would be after a change.
@@ -55,7 +55,8 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 		if identity.IsOwn(k.ID) {
 			continue
 		}
-		if fp := keyforms.Fingerprint(k); s.keys[fp] == nil || keyforms.Obstacle(s.keys[fp].Key) != "" { // as the inventory chooses
+		// If a token has a key twice, an object that can be copied is preferred, as in the node's report.
+		if fp := keyforms.Fingerprint(k); s.keys[fp] == nil || keyforms.Obstacle(s.keys[fp].Key) != "" {
 			s.keys[fp] = &key{Key: k, fingerprint: fp}
 		}
 	}
@@ -65,6 +66,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 			continue
 		}
 		ref := keyforms.Digest(c.DER)
+		// If a token has a certificate twice, the object with the ID of its key is preferred, and then the first by ID and label.
 		switch have := s.certs[ref]; {
 		case have == nil:
 			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: s.shelf.Certified(c)}
@@ -95,9 +97,10 @@ func (s *objectIndex) owner(c *certificate) *key {
 	return nil
 }
 
-// record returns the names of a key as the cluster lists them. A key without a label has that of its certificate.
+// record returns the names of a key as the cluster lists them. A key without a label has the label of its certificate.
 func (k *key) record() fsm.Held {
 	label := k.Label
+	// Among several certificates of the key, the lowest label wins.
 	for _, c := range k.certs {
 		if k.Label == "" && c.certifies == k.fingerprint && bytes.Equal(c.ID, k.ID) && c.Label != "" && (label == "" || c.Label < label) {
 			label = c.Label
@@ -128,9 +131,9 @@ func objectsOf(k hsm.Key, fingerprint string) []p11client.Object {
 	public := own
 	own.Details = details(k.Rules, k.Start, k.End)
 	own.Details.Extractable = k.Extractable
-
 	own.Details.WrapTrusted = k.WrapTrusted
 	own.Details.AlwaysAuth = k.AlwaysAuth
+
 	if k.Class == hsm.SecretKey {
 		own.Class = p11client.SecretKey
 		own.Details.Type = k.Type
@@ -183,7 +186,7 @@ func certificateOf(o fsm.CertificateOrder) hsm.Certificate {
 // withRename returns the listing as it will be after a key is renamed. The certificates with its ID get the new ID.
 func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
-	shared := false
+	shared := false // another key has the same ID
 	for i, other := range o.Keys {
 		if other.Ref == k.Ref {
 			o.Keys[i].Label = to.label
@@ -194,6 +197,7 @@ func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	}
 
 	for i, c := range o.Certificates {
+		// An ID that is empty, or that another key has too, does not show whose certificate it is. Then only those for this key move.
 		if bytes.Equal(c.ID, k.ID) && ((len(k.ID) > 0 && !shared) || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
 			o.Certificates[i].ID = to.id
 		}

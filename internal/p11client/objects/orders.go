@@ -133,7 +133,8 @@ func (o *Objects) dueOrders(s *fsm.State, slot string) map[string]fsm.Certificat
 	return due
 }
 
-// nodesThatGoFirst returns the nodes with the same token that carry out an order before this one.
+// nodesThatGoFirst returns the nodes that share this node's token, and carry out an order before this node does. The nodes take turns in the
+// order of their names. Nobody waits for a node that is offline or whose slot is closed.
 func (o *Objects) nodesThatGoFirst(s *fsm.State, slot string) []string {
 	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
 		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != fsm.Active
@@ -167,8 +168,8 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	})
 }
 
-// reportDone lists the token again, and reports the orders that check finds done. Its result left names an object whose order
-// is not done.
+// reportDone lists the token again, and tells the cluster which orders are done. check gets the listing. It returns the indexes of those
+// orders, and describes in left an object whose order is not done. failed is the error of the attempt, and is part of the result.
 func (o *Objects) reportDone(ctx context.Context, slot string, failed error, check func(hsm.Objects) (done []uint64, left string)) error {
 	if err := o.deps.Keys.Report(ctx, slot); err != nil {
 		return errors.Join(failed, err)
@@ -191,6 +192,7 @@ func (o *Objects) reportDone(ctx context.Context, slot string, failed error, che
 
 // refuseOrders reports the orders that this node must not carry out, and removes them from the map.
 func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]fsm.CertificateOrder) error {
+	// Only the orders of clients need a check, and only those that another node has taken.
 	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c fsm.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
 		return nil
 	}
@@ -247,6 +249,7 @@ func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, o
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""
+		// A node that lacks the key gets the certificate together with the key, by synchronization.
 		if (add && !has) || o.superseded(slot, ref, order) {
 			return false, nil
 		}
@@ -267,8 +270,8 @@ func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, o
 	return add, remove
 }
 
-// replaced reports whether a certificate is a key's own, and was replaced on other nodes. It goes with its successor, because
-// synchronization never takes a key's last certificate.
+// replaced reports whether c is a key's own certificate, and other nodes have replaced it by a newer one. An order that removes the newer
+// certificate must remove c as well, because synchronization never takes away a key's last certificate.
 func (o *Objects) replaced(slot, key string, c hsm.Certificate) bool {
 	if key == "" || keyforms.Certified(c) != key {
 		return false
@@ -277,7 +280,9 @@ func (o *Objects) replaced(slot, key string, c hsm.Certificate) bool {
 	return entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), key).WasReplaced(entries.Digest(c.DER))
 }
 
-// superseded reports whether a key's certificate was replaced or added again after an order, as can happen while a node is offline.
+// superseded reports whether a later change has made an order pointless, as can happen while a node is offline. An order to store a
+// certificate is superseded if the key was destroyed or the certificate was replaced since. An order to remove one is superseded if the
+// certificate was added again.
 func (o *Objects) superseded(slot, ref string, order fsm.CertificateOrder) bool {
 	s := o.h.State()
 	if _, destroyed := s.Destruction(slot, order.Key); destroyed {

@@ -11,16 +11,17 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// deniedKey returns a key on this token whose certificates an order would change although its client may not use it, or "".
+// deniedKey returns the fingerprint of a key on this token that forbids an order, or "". A key does so if the order would change its
+// certificates, and the order's client may not use it.
 func (o *Objects) deniedKey(s *fsm.State, slot string, listed *tokenListing, ref string, order fsm.CertificateOrder) string {
-	if order.Client == "" || order.Node == o.h.Name() {
+	if order.Client == "" || order.Node == o.h.Name() { // no client has ordered it, or this node has checked it already
 		return ""
 	}
 
 	before := listed.index()
 	add, remove := o.remainingSteps(slot, listed.objects, ref, order)
 	switch {
-	case order.Adds && before.certs[ref] != nil: // it was copied here in the meantime
+	case order.Adds && before.certs[ref] != nil: // synchronization has brought the certificate first, so compare with the token without it
 		before = before.reindex(withOrders(listed.objects, map[string]fsm.CertificateOrder{ref: {}}))
 	case !add && len(remove) == 0:
 		return ""
@@ -33,8 +34,8 @@ func (o *Objects) deniedKey(s *fsm.State, slot string, listed *tokenListing, ref
 	return o.newClientView(s, client, before).deniedKey(ref, order)
 }
 
-// deniedKey is Objects.deniedKey for the token before the order. Keys that the first node has checked count as allowed, so that a
-// later change of the client does not undo its earlier work.
+// deniedKey does the work of Objects.deniedKey, on a view of the token before the order. Keys that the first node has checked count as
+// allowed, so that a later change of the client's settings does not undo its earlier work. The first node is the one that took the call.
 func (v *clientView) deniedKey(ref string, order fsm.CertificateOrder) string {
 	after := v.reindex(withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order}))
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {

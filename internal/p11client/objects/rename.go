@@ -52,6 +52,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 		return p11client.Changed{}, err
 	}
 
+	// A client with only the right for certificates may give a key the ID of its new certificate. planJoinCertificate limits it to that.
 	right := p11client.RightRename
 	if r.Class == p11client.PrivateKey && !client.May(fsm.RightRename) && client.May(fsm.RightCertificates) {
 		right = p11client.RightCertificates
@@ -89,12 +90,14 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 	})
 }
 
-// planJoinCertificate plans to give a key the ID of its new certificate, which needs only the right for certificates. Java's import
-// takes the key's label, where the certificate is waiting. NSS chooses the ID just after it has created the key without one, and could
-// have done so before. No client may depend on the previous ID.
+// planJoinCertificate plans to give a key the ID of its new certificate, which needs only the right for certificates. The label must stay.
+// Two programs do this:
+//   - Java stores the new certificate with the key's label as its ID, and then gives the key that ID.
+//   - NSS creates a key without an ID, and sets one just afterwards. It could have asked for that ID when it created the key.
 func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
 	java := string(n.id) == k.Label && c.hasCertificateUnder(k, n.id)
 	nss := len(k.certs) == 0 && c.o.createdWithoutID.has(c.client.Name, k.fingerprint)
+	// No client's key list may depend on the previous ID, and a policy on renaming keys must not be bypassed.
 	mayMove := (java || nss) && !c.inAnyKeyList(k.record().ID) && !c.state.Covers(c.client.Slot, "key.rename")
 	if n.label != k.Label || (!mayMove && !bytes.Equal(n.id, k.ID)) {
 		return plan{}, c.missingRight(p11client.RightRename)

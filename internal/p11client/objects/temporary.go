@@ -35,7 +35,7 @@ type temporaryKey struct {
 	client  fsm.SigningClient
 	names   pairNames // as the client sees them
 	key     hsm.Key   // zero while it is being created
-	ref     string
+	ref     string    // the fingerprint; empty while the key is being created
 	used    time.Time
 	kept    bool // it is being made permanent
 	wrapped bool // it may have been wrapped, and must not become a key of the token
@@ -63,7 +63,7 @@ type temporaryKeys struct {
 
 	mu    sync.Mutex
 	byID  map[string]*temporaryKey
-	slots map[string]bool // whose tokens have keys with the prefix
+	slots map[string]bool // the slots whose tokens have keys with the prefix
 }
 
 func newTemporaries(node string) temporaryKeys {
@@ -120,7 +120,8 @@ func (ts *temporaryKeys) created(k hsm.Key, now time.Time) temporaryKey {
 	return *t
 }
 
-// use finds a key of a client, marks it as used, and calls change on it unless that is nil. It returns a copy from before that.
+// use finds a temporary key of a client, marks it as used, and calls change on it unless change is nil. It returns a copy of the key as it
+// was before the call.
 func (ts *temporaryKeys) use(c fsm.SigningClient, fingerprint string, now time.Time, change func(*temporaryKey)) (temporaryKey, bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -183,6 +184,7 @@ func (ts *temporaryKeys) forgotten(slot string, o hsm.Objects) (list []hsm.Key) 
 			list = append(list, k)
 		}
 	}
+	// A slot with nothing to destroy and no temporary key in use needs no further sweeps.
 	if len(list) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(ts.byID)), func(t *temporaryKey) bool { return t.client.Slot == slot }) {
 		delete(ts.slots, slot)
 	}
@@ -240,6 +242,7 @@ func (o *Objects) sweep(ctx context.Context, slot string) error {
 	return err
 }
 
+// planTemporary plans a temporary key. It needs no claims and no copies, because only this node knows its names.
 func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 	purpose, err := c.purposeOfNew(spec)
 	if err != nil {
@@ -266,6 +269,7 @@ func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 	}}, nil
 }
 
+// keep makes a temporary key permanent, by renaming it on the token. It is checked and copied like a new key.
 func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client.Keep) (p11client.Changed, error) {
 	client, err := o.deps.Clients.Admit(caller, p11client.RightCreate)
 	if err != nil {
@@ -319,6 +323,7 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 func (o *Objects) destroyTemporary(client fsm.SigningClient, fingerprint string) {
 	t, found := o.temporaries.use(client, fingerprint, o.h.Now(), func(t *temporaryKey) {
 		if !t.kept {
+			// The key expires while the lock is held, so that no other request can still keep it.
 			t.used = time.Time{}
 		}
 	})

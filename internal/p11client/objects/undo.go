@@ -21,15 +21,22 @@ import (
 // stepWindow limits how long after one request of a client another counts as the next step of the same task.
 const stepWindow = time.Minute
 
-// changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if it is refused. target is the object
-// that it stores, renames or removes.
+// changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if the change is refused. target describes
+// the object of the request. The fields that are set tell continuesRemoval which operation was asked for:
+//   - store: the whole object, with its Value;
+//   - rename: Class, Ref and the new ID;
+//   - destroy: only Class and Ref.
 func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id p11client.RequestID, target p11client.Object,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
+
+	// Only a final refusal is undone. After a local failure, the agent may still succeed on another node. After Incomplete, the step may
+	// have taken effect. A client without the right for certificates cannot remove one, and none may be stored in its name.
 	code := p11client.CodeOf(err)
 	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(fsm.RightCertificates) {
 		return changed, err
 	}
+
 	ctx = context.WithoutCancel(ctx)
 	if failed := o.undoReplacement(ctx, client, target); failed != nil {
 		o.h.Log.Warn("a certificate was not put back after its replacement was refused", "client", client.Name, "error", failed)
@@ -59,8 +66,10 @@ func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient,
 		err = errors.Join(err, o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planPutBack(der, removed) }))
 	}
 
+	// Once the old chain is back, remove the new certificate that an earlier step has stored under the same label. Java needs unique
+	// aliases.
 	for _, stray := range c.certificatesOf(r.Key) {
-		if err == nil && stray.Label == string(r.Label) && !bytes.Equal(stray.DER, r.DER[0]) { // Java needs unique aliases
+		if err == nil && stray.Label == string(r.Label) && !bytes.Equal(stray.DER, r.DER[0]) {
 			err = o.retryWhileBusy(ctx, client, func(c *change) (plan, error) { return c.planRemoveCertificate(stray.ref) })
 		}
 	}
@@ -77,9 +86,11 @@ func (o *Objects) recentlyRemoved(client fsm.SigningClient) (removed fsm.Certifi
 	return removed
 }
 
-// keepsID reports whether a replacement asks for a key's label as its ID, which an earlier key with that label has, or needs for
-// a restore. The key and its new certificate then stay under the present ID. Java only needs both to have the same one.
+// keepsID reports whether the key k keeps its present ID although the client asks for id. When Java replaces a certificate, it insists on
+// the key's label as the ID. After a rotation, an earlier key with the same label still has that ID, or needs it for a restore. A refusal
+// would prevent rotations, so k and its new certificate stay under the present ID. Java only needs both to have the same one.
 func (c *change) keepsID(k *key, id []byte) bool {
+	// A request is part of such a replacement if it asks for the label as the ID, and the client has just removed the key's certificate.
 	if k == nil || len(id) == 0 || string(id) != k.Label ||
 		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r fsm.CertificateRecord) bool { return r.Key == k.fingerprint }) {
 		return false
@@ -96,46 +107,54 @@ func (o *Objects) retryWhileBusy(ctx context.Context, client fsm.SigningClient, 
 	}
 }
 
-// continuesRemoval reports whether a request for target is a later step of the task that began with the removal r, and whether the key
-// of r is still without a certificate.
+// continuesRemoval reports whether the refused request for target is a later step of the task that began with the removal r, and the key of
+// r is still without a certificate. See changeOrUndo for the fields of target. r.DER is the removed chain, with the key's own certificate
+// first.
 func (v *clientView) continuesRemoval(target p11client.Object, r fsm.CertificateRecord) bool {
 	k := v.keys[r.Key]
 	switch {
 	case k == nil || !v.seesKey(k) || v.hasCertificate(k):
 		return false
-	case target.Class == p11client.PrivateKey && len(target.ID) == 0: // its destruction
+	case target.Class == p11client.PrivateKey && len(target.ID) == 0: // NSS destroys the key
 		return target.Ref == r.Key
-	case target.Class != p11client.Certificate:
+	case target.Class != p11client.Certificate: // Java's last step: the key is to get the ID of its new certificate
 		return target.Ref == r.Key && v.hasCertificateUnder(k, target.ID)
-	case len(target.Value) == 0:
+	case len(target.Value) == 0: // a certificate is removed or renamed, which counts if it is an issuer of the removed chain
 		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
 	}
 
+	// The request stores a certificate. It counts if that certificate is for the key, has the key's ID, or would be an issuer of the key's
+	// new certificate once the key has that certificate's ID.
 	ref := keyforms.Digest(target.Value)
 	order := fsm.CertificateOrder{DER: target.Value}
 	with := withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order})
 	return keyforms.Certified(certificateOf(order)) == r.Key || (len(k.ID) > 0 && bytes.Equal(target.ID, k.ID)) ||
-		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool { // it is an issuer of the new certificate
+		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool {
 			chain := v.reindex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
 			return slices.ContainsFunc(chain, func(c *certificate) bool { return c.ref == ref })
 		})
 }
 
-// planPutBack plans to store a certificate of a removed chain again: beside the key that it was taken from, or else as an issuer.
+// planPutBack plans to store a certificate of a removed chain again. A key's own certificate gets its earlier label and the key's present
+// ID. Any other certificate is stored as an issuer.
 func (c *change) planPutBack(der []byte, removed fsm.CertificateRecords) (plan, error) {
 	for _, r := range removed {
 		if k := c.keys[r.Key]; k != nil && bytes.Equal(r.DER[0], der) {
-			if c.hasCertificate(k) { // it has got one in the meantime
+			if c.hasCertificate(k) { // the key has got a certificate in the meantime
 				return unchanged(), nil
 			}
 			return c.planStoreCertificate(der, names{string(r.Label), k.ID})
 		}
 	}
+
 	ref := keyforms.Digest(der)
 	if c.certs[ref] != nil {
 		return unchanged(), nil
 	}
-	return c.planStoreCertificate(der, names{id: []byte(ref[:16])}) // programs find issuers by their subject
+
+	// Programs find an issuer by its subject, so any ID will do that no key has. The length is not significant: 16 hexadecimal digits of the
+	// SHA-256 make a clash unlikely.
+	return c.planStoreCertificate(der, names{id: []byte(ref[:16])})
 }
 
 // certificatesOf returns the certificates for a key, under any ID.
@@ -148,12 +167,12 @@ func (s *objectIndex) certificatesOf(fingerprint string) (found []*certificate) 
 	return found
 }
 
-// hasCertificate reports whether a certificate for a key has its ID.
+// hasCertificate reports whether the token has a certificate for k under the ID of k, which is where programs look for it.
 func (s *objectIndex) hasCertificate(k *key) bool {
 	return slices.ContainsFunc(k.certs, func(c *certificate) bool { return s.owner(c) == k })
 }
 
-// hasCertificateUnder reports whether a certificate for a key has an ID that the key does not have yet.
+// hasCertificateUnder reports whether the token has a certificate for k under id, while k itself still has another ID.
 func (s *objectIndex) hasCertificateUnder(k *key, id []byte) bool {
 	return !bytes.Equal(id, k.ID) && slices.ContainsFunc(s.certificatesOf(k.fingerprint), func(c *certificate) bool { return bytes.Equal(c.ID, id) })
 }

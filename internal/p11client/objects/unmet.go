@@ -16,7 +16,7 @@ import (
 // reportUnmet compares a new key, as the HSM shows it, with what its program has asked for.
 func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p11client.Asked) error {
 	unmet := cryptoki.Unmet(asked, objectsOf(k.Key, k.fingerprint))
-	if len(unmet) == 0 || c.state.Protocol() < fsm.ProtocolUnmet { // the agent then lists them
+	if len(unmet) == 0 || c.state.Protocol() < fsm.ProtocolUnmet { // while a member is too old for the record, the agent lists them
 		return nil
 	}
 	if len(unmet) > fsm.MaxUnmet {

@@ -26,7 +26,7 @@ type clientView struct {
 	client       fsm.SigningClient
 	state        *fsm.State
 	slot         fsm.Slot
-	reports      *entries.Slot
+	reports      *entries.Slot          // compares the names and certificates that the nodes report for each key
 	shadowedKeys func() map[string]bool // the result of findShadowedKeys, computed once
 }
 
@@ -131,16 +131,18 @@ func (v *clientView) isUpToDate(node, fingerprint string) bool {
 	return has && !slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
 }
 
-// isComplete reports whether the token has all of the client's objects that the state shows on any participating node. Keys that
-// are to be destroyed need not be gone, because they are hidden.
+// isComplete reports whether the token has all of the client's objects that the state shows on any participating node. Keys that are to be
+// destroyed need not be gone, because they are hidden.
 func (v *clientView) isComplete() bool {
 	mine := v.inventories()[v.node]
+	// The node must participate in the slot, have reported its token, have carried out its certificate orders, and have read all objects.
 	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 || v.objects.Incomplete {
 		return false
 	}
 
 	for _, k := range v.keys {
-		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) { // it may be one of the client's
+		// A key whose public half could not be determined yet may be one of the client's.
+		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) {
 			return false
 		}
 	}
@@ -153,7 +155,8 @@ func (v *clientView) isComplete() bool {
 	return true
 }
 
-// acceptsChanges reports whether node accepts the changes that are made on source.
+// acceptsChanges reports whether node accepts the changes that are made on source. For that, node must participate in the slot, trust
+// source, and have published the keys with which it receives packages.
 func (v *clientView) acceptsChanges(node, source string) bool {
 	return node == source || (v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != "")
 }
@@ -169,6 +172,7 @@ func (v *clientView) hasKeysOf(node string) bool {
 		case v.keys[fp] == nil || !v.isUpToDate(v.node, fp):
 			return false
 		default:
+			// This token also needs the key's certificates that node has under an ID that no key has.
 			for digest := range strings.FieldsSeq(string(theirs.Astray)) {
 				if !strings.Contains(string(h.Astray+h.Certs), digest) {
 					return false
