@@ -109,6 +109,7 @@ func calls(root *cobra.Command, line string) (list [][]string) {
 		if end := slices.IndexFunc(args, afterCommand.MatchString); end >= 0 {
 			args = args[:end]
 		}
+		// The name is a call if it stands where a command can, or if one of its subcommands follows.
 		if len(args) > 0 && (i == 0 || beforeCommand.MatchString(words[i-1]) || below(root, args[0]) != nil) {
 			list = append(list, args)
 		}

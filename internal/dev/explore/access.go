@@ -8,6 +8,9 @@ import (
 	"sync"
 )
 
+// After each step, every credential that was ever issued tries to sign with every key. This file compares the signatures that succeed with
+// what the record has granted, and with Keyferry's own list "Who can use".
+
 var (
 	endedWorks     = kind{"a credential works that has ended", true}
 	suspendedSigns = kind{"a client signs after a restore or a forced recovery, although nobody has resumed it", true}
@@ -23,14 +26,14 @@ type grant struct{ Way, Name string }
 
 const asClient = "signing-client"
 
-// guards are the policies that must be asked before a list grows in some way.
+// guards maps a way of access (grant.Way) to the acts whose policies must be asked before somebody gains access in that way.
 var guards = map[string][]string{
 	asClient:  {"signing.add", "certificate.issue", "slot.set-mode"},
 	"role":    {"account.put"},
 	"officer": {"account.put"},
 }
 
-// guards reports whether a slot, or without one the cluster, has such a policy.
+// guards reports whether a slot has a policy on one of the acts that guard a way of access. An empty slot stands for the cluster.
 func (r *record) guards(way, slot string) bool {
 	return slices.ContainsFunc(guards[way], func(act string) bool { return r.policies[policy{act, slot}] })
 }
@@ -143,7 +146,8 @@ func (w *world) checkGrowth(lists map[int][]grant) error {
 	return nil
 }
 
-// checkServed: an HTTPS client signs with the keys that it was granted, on each node that has them. So a refusal means something.
+// checkServed: an HTTPS client signs with the keys that it was granted, on each node that has them. Without this check, a cluster that
+// refuses everything would pass the others.
 func (w *world) checkServed(uses []use) error {
 	for name, c := range w.clients {
 		if !c.inForce() || c.credential.agent != nil || w.slots[c.slot].limited {
@@ -151,6 +155,8 @@ func (w *world) checkServed(uses []use) error {
 		}
 		for _, k := range w.keys {
 			for _, m := range w.running() {
+				// A signature is required only where it is certain: the terms cover the key and its known purpose, and the node has the key
+				// in its latest form. HTTPS clients have no right for AES keys.
 				if c.names(k) && k.kind != symmetric && k.use != "" && strings.Contains(c.uses, k.use) && w.current(m, k) && !slices.Contains(uses, use{c.credential, k, m}) {
 					return w.broken(clientWrong, "%s cannot sign on %s with %s, which is for %s. It was granted %s", name, m.name, k, k.use, c.terms)
 				}

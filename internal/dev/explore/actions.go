@@ -19,6 +19,7 @@ type action struct {
 	run  func(w *world, t target) error // acts, and updates the record
 }
 
+// params is the set of arguments that the steps of an action have.
 type params int
 
 const (
@@ -65,6 +66,7 @@ func (w *world) resolve(s step) (target, bool) {
 	if t.k != nil {
 		t.slot = t.k.slot
 	}
+	// A token that has failed can only be repaired or removed.
 	if t.m != nil && t.m.failed(t.slot) && s.action != "repair-token" && s.action != "remove-slot" {
 		return t, false
 	}
@@ -151,17 +153,17 @@ type chooser struct {
 	weights []int // for each action
 
 	theme      []string // empty for a history without one
-	phase      int
-	slot, node string // those that it prefers
-	key        int    // the last one chosen
+	phase      int      // the position in theme, which repeats
+	slot, node string   // those that it prefers
+	key        int      // the last one chosen
 }
 
 func newChooser(seed uint64) *chooser {
 	c := &chooser{random: rand.New(rand.NewPCG(seed, 0))}
 	n := int(seed % 10)
 	if n < len(themes) {
-		// only the second has generated codes and a domain
 		c.theme = themes[n]
+		// The second slot is preferred in three of four histories, because only it has generated codes and a domain.
 		c.slot = slotNames[min(1, c.random.IntN(4))]
 		c.node = nodeNames[c.random.IntN(len(nodeNames))]
 	}
@@ -201,6 +203,7 @@ func (c *chooser) next(w *world, number int) step {
 		case number <= 2:
 			continue
 		}
+		// Weighted reservoir sampling: each possible action ends up chosen in proportion to its weight.
 		if list := w.candidates(a, number); len(list) > 0 && weight > 0 {
 			if total += weight; c.random.IntN(total) < weight {
 				chosen = c.pick(w, list)

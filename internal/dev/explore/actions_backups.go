@@ -46,7 +46,8 @@ var backupName = regexp.MustCompile(`keyferry-[\w-]+\.tar`)
 
 func hasBackups(w *world, _ target) bool { return len(w.stored) > 0 }
 
-// restorable reports whether a key can be offered to a token. One with a twin only conflicts there, so that both never exist at once.
+// restorable reports whether a key can be offered to a token. A key with a twin is offered only where the twin has its ID, so that the
+// restore meets a conflict, and both keys never exist at once.
 func restorable(w *world, t target) bool {
 	twin := w.twin(t.k)
 	return t.m.open(t.slot) && (twin == nil || (t.m.holds(twin) && t.m.seats[t.slot].seen[twin.fingerprint].id == t.k.id))
@@ -151,7 +152,8 @@ func (w *world) abandonRecoveryCode(t target) error {
 	return nil
 }
 
-// afterNewLock follows a new recovery code or card.
+// afterNewLock does what is due after the recovery code or the card that opens backups was replaced. The key domain is locked again, and
+// earlier drills no longer count. previous is the recovery code before the change.
 func (w *world) afterNewLock(m *machine, previous string) error {
 	if err := w.relockDomain(m, previous); err != nil {
 		return err
@@ -261,6 +263,7 @@ type contents struct {
 
 var errBackupDeleted error = refusal("a node has just deleted the backup")
 
+// open returns the contents of a backup. It tries each recovery code that the cluster has had, in a dry run of a restore.
 func (w *world) open(path string) (contents, error) {
 	c, known := w.opened[path]
 	if known {

@@ -76,8 +76,9 @@ func (w *world) enroll(t target) error {
 	return w.check(target{})
 }
 
-// asClient makes a call through the module. After an error of the device, only new and destroyed keys show what has been done.
-// With one open token, that error is also the refusal of a change that must reach two.
+// asClient makes a call through the module, and turns its error into a refusal where the record can stay right. CKR_DEVICE_ERROR leaves open
+// whether a change was made, so it usually ends the history without a verdict. There are two exceptions. For the creation or destruction of
+// a key, the tokens show what has been done. And with one open token, that error is also the refusal of a change that must reach two.
 func (w *world) asClient(t target, act string, c call) (answer, error) {
 	if err := w.enroll(t); err != nil {
 		return answer{}, err
@@ -114,8 +115,8 @@ func (w *world) clientSign(t target) error {
 }
 
 func (w *world) clientCreate(t target, k *key) error {
-	k.use = "ca"
-	if k.kind == symmetric { // the strictest purpose of the client, or the only one
+	k.use = "ca"             // a new key pair gets the strictest purpose of the client
+	if k.kind == symmetric { // the only purpose of secret keys
 		k.use = "other"
 	}
 

@@ -156,6 +156,7 @@ func (w *world) awaitList(t target) error {
 	})
 }
 
+// answerForList answers Keyferry's question for the last published list: it imports that list, or confirms that there was none.
 func (w *world) answerForList(t target, record *crlRecord) error {
 	if record.published == nil {
 		return w.onList(t, "crl.confirm", "confirm")

@@ -20,11 +20,13 @@ var domainActions = []action{
 
 func (w *world) inDomain(slot string) bool { return w.domain && slot == slotNames[1] }
 
+// wholeDomain reports whether the history has a key domain, and the domain's slot is open on all members.
 func wholeDomain(w *world, _ target) bool {
 	return w.domain && !slices.ContainsFunc(w.members, func(m *machine) bool { return !m.open(slotNames[1]) })
 }
 
-// joinDomain lets an open token join, if Keyferry says that it is outside. Keyferry has created it, so the recovery code is enough.
+// joinDomain lets an open token join the key domain, if Keyferry says that it is outside. Keyferry has created the token, so the recovery
+// code is enough.
 func (w *world) joinDomain(m *machine, slot string) error {
 	if !w.inDomain(slot) || !m.open(slot) {
 		return nil
@@ -39,7 +41,7 @@ func (w *world) joinDomain(m *machine, slot string) error {
 	return w.ceremony(m, "join", w.code)
 }
 
-// ceremony runs a step that the history cannot go on without.
+// ceremony runs a command of "keyferry domains" that the history cannot go on without, so a refusal is a violation.
 func (w *world) ceremony(m *machine, step, input string, flags ...string) error {
 	_, err := w.change(m, "domain."+step, input, append([]string{"domains", step, slotNames[1]}, flags...)...)
 	if refused(err) {

@@ -115,6 +115,8 @@ func requestable(w *world, t target) bool {
 
 func grantWaits(w *world, t target) bool { return w.clients[t.client].request != "" }
 
+// resumable reports whether a suspended client would work again once it is resumed: its credential has not ended, and its agent, if it has
+// one, still knows a member.
 func resumable(w *world, t target) bool {
 	c := w.clients[t.client]
 	return c.suspended && c.request == "" && w.last.suspends(t.client) && c.credential.ended == "" &&

@@ -42,6 +42,7 @@ func machineActions() []action {
 
 func repairs(w *world, _ target) bool { return w.program.repairs }
 
+// wholeCluster reports whether the build has remedies for faults of machines, and the cluster has several members, which are all running.
 func wholeCluster(w *world, t target) bool {
 	return repairs(w, t) && len(w.members) > 1 && w.allRunning()
 }

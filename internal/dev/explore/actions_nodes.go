@@ -36,6 +36,7 @@ func nodeActions() []action {
 	}
 }
 
+// forcible reports whether a member with a token could be forced to continue without the others.
 func forcible(w *world, t target) bool {
 	return t.m != nil && len(w.members) > 1 && len(t.m.seats) > 0
 }
@@ -289,7 +290,8 @@ func (w *world) forceRecovery(t target) error {
 	return w.renewLocks(t.m)
 }
 
-// renewLocks follows a forced recovery. People have only the latest recovery code and card, so backups for others must not be good.
+// renewLocks follows a forced recovery, which may bring back a recovery code or a card that was replaced. People have only the latest ones,
+// so the backups must not count as good until the code or card is replaced again.
 func (w *world) renewLocks(m *machine) error {
 	oldCode := w.code != w.codes[0]
 	oldCard := w.card != "" && w.card != w.cards[0]

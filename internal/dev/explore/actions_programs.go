@@ -137,9 +137,8 @@ func (w *world) programCertify(t target) error {
 
 func (w *world) programDelete(k *key, on ...*machine) error {
 	w.doubt(k)
-	// a token may seem to have lost most of its keys
 	k.deleted = true
-	w.alarmed = w.alarmed || w.slots[k.slot].follows
+	w.alarmed = w.alarmed || w.slots[k.slot].follows // a token may seem to have lost most of its keys
 	for _, m := range slices.Clone(on) {
 		t, err := w.read(m, k.slot)
 		if err != nil {

@@ -100,8 +100,8 @@ func (w *world) forgetSlot(t target) error {
 	return err
 }
 
-// learnEmptied takes the settings of each slot that has been without tokens from Keyferry, because releases differ in what such a
-// slot keeps. checkProtections requires them of its keys.
+// learnEmptied updates the record for each slot that has been without tokens. Releases differ in which settings such a slot keeps, so the
+// record takes them from Keyferry. checkProtections still requires that the slot's keys keep their protections.
 func (w *world) learnEmptied(v *view) {
 	for _, slot := range slotNames {
 		if w.emptied[slot] = w.emptied[slot] || len(w.seated(slot)) == 0; !w.emptied[slot] {

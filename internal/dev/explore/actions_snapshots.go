@@ -63,6 +63,7 @@ func (w *world) takeSnapshots(target) (err error) {
 	return nil
 }
 
+// working returns the credentials that have not ended.
 func (w *world) working() []*credential {
 	return slices.DeleteFunc(slices.Clone(w.credentials), func(c *credential) bool { return c.ended != "" })
 }
@@ -209,7 +210,7 @@ func (w *world) restoreCode(m *machine, slot, backup string) error {
 	case here.Mode == "manual" && (s.mode == "manual" || s.mode == "kept") && here.State == "down": // people have it
 		s.mode = "manual"
 		s.closed = true
-	case here.Mode == s.mode && here.State != "failed" && s.closed != (here.State == "active"):
+	case here.Mode == s.mode && here.State != "failed" && s.closed != (here.State == "active"): // the node has the right code
 	case s.mode == "manual" || s.mode == "kept":
 		if _, err = w.change(m, "", s.code, "slots", "mode", slot, "generated", "--present-code"); err == nil {
 			s.mode = "generated"

@@ -48,6 +48,7 @@ func (w *world) compareAgent(name, slot string, old *agent) error {
 	has := entriesOf(got)
 	should := entriesOf(want)
 	same := maps.Equal(has, should)
+	// While a token of the slot is closed or down, the older agent only has to list each key pair that the new one lists.
 	if slices.ContainsFunc(w.members, func(m *machine) bool { return m.seats[slot] != nil && !slices.Contains(w.servers(slot), m) }) {
 		same = !slices.ContainsFunc(want.Keys, func(k foundKey) bool { return k.Public != nil && has[digest(k.Public)] == entry{} })
 	}

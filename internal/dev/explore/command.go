@@ -58,7 +58,7 @@ func (w *world) command(ctx context.Context, m *machine, args ...string) *exec.C
 	return cmd
 }
 
-// typed is run for a command that belongs into the transcript.
+// typed runs a command like run, and adds it to the transcript.
 func (w *world) typed(m *machine, input string, args ...string) (string, error) {
 	line := m.name + "$ keyferry"
 	for _, a := range args {
@@ -80,7 +80,8 @@ func (w *world) typed(m *machine, input string, args ...string) (string, error) 
 	return out, err
 }
 
-// triedFirst are the commands that get a dry run. The model ignores it, so any effect that it has is a finding.
+// triedFirst are the commands that get a dry run before the real one. The record ignores the dry run, so any effect that it has is a
+// finding.
 var triedFirst = []string{"slots mode", "slots deactivate", "slots remove", "slots custodians", "keys destroy", "keys rename", "escrow add", "nodes remove"}
 
 // change runs a command that changes something, with the approvals that policies require. If act is given, the audit log must have it once.
@@ -95,7 +96,8 @@ func (w *world) change(m *machine, act, input string, args ...string) (string, e
 	})
 }
 
-// withApprovals is change for a command that is run in another way.
+// withApprovals calls command, has people approve the requests that it causes, and repeats it unless the approval has carried it out. If act
+// is given, the audit log must have it once.
 func (w *world) withApprovals(m *machine, act string, command func() (string, error)) (string, error) {
 	out, err := command()
 	for round := 0; w.hasPolicies() && (err == nil || refused(err)); round++ {

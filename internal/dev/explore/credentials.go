@@ -16,12 +16,13 @@ import (
 	"time"
 )
 
-// A credential is a secret that Keyferry has issued. It is outside the record: a node that has missed its end must not accept it either.
+// A credential is a secret that Keyferry has issued. Credentials are not part of the record, which a forced recovery rolls back: one that
+// has ended must stay ended, even on a node that has missed its end.
 type credential struct {
 	owner string // a signing client, or the account of an API token
 	token string
 	agent *agent // instead of a token
-	ended string // how; empty while it may work
+	ended string // how it has ended, such as "revoked"; empty while it may work
 }
 
 func (c *credential) isAPIToken() bool { return c.owner == staff }

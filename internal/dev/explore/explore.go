@@ -14,17 +14,17 @@ type exploration struct {
 	conditions
 	seed       uint64        // the first one
 	length     int           // steps in a history
-	parallel   int           // histories
+	parallel   int           // histories that run at once
 	duration   time.Duration // no history begins after this
-	shortening time.Duration // for each kind of violation
-	keep       bool          // the files of histories that fail
+	shortening time.Duration // the time for shortening the first history of each kind of violation
+	keep       bool          // keep the files of histories that fail
 	log        func(format string, args ...any)
 
 	mu                            sync.Mutex
 	began                         time.Time
-	histories, restored, unjudged int
+	histories, restored, unjudged int            // all histories; those that passed with a restore; those without a verdict
 	done, refused                 map[string]int // steps, by action
-	adjacent, ordered             map[pair]bool
+	adjacent, ordered             map[pair]bool  // the pairs that have occurred as consecutive steps; anywhere in one history
 	findings                      map[kind]*finding
 }
 
@@ -34,7 +34,7 @@ type pair [2]string
 // A finding is a kind of violation.
 type finding struct {
 	seeds    []uint64      // of the histories that it has ended
-	after    time.Duration // the first of them
+	after    time.Duration // from the start of the exploration until the first of them ended
 	shortest outcome
 }
 
@@ -68,6 +68,7 @@ func (e *exploration) run() {
 	workers.Wait()
 }
 
+// explore runs the history of a seed. If it finds a new kind of violation, it looks for a shorter history with the same one.
 func (e *exploration) explore(seed uint64) {
 	c := e.conditions
 	c.known = func(k kind) bool {
@@ -91,6 +92,8 @@ func (e *exploration) explore(seed uint64) {
 		return
 	}
 
+	// The replays must not tolerate the violation that they are to reproduce. They wait less for a promise, so the result is confirmed
+	// below.
 	known := c.known
 	c.known = func(k kind) bool { return k != o.violation.kind && known(k) }
 	hasty := c

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// A loss is something that a command would take away for good, such as the last copy of a key. Keyferry must refuse such a command and name
+// the loss, until a person repeats it with --accept-loss. This file checks that nothing is lost, and no protection ends, in any other way.
+
 var (
 	lossUnnamed    = kind{"a command takes the last working copy of a key, and nobody has named that loss", false}
 	previewLacks   = kind{"the losses of a node lack a key that has no other working copy", true}
@@ -36,8 +39,8 @@ func (w *world) copies(k *key) []*machine {
 	return slices.DeleteFunc(w.holders(k), func(m *machine) bool { return m.failed(k.slot) })
 }
 
-// listedOnlyOn reports whether a person sees the last copy of a key on a node. Nobody knows what a token has that has stayed closed
-// since it came back, or went back to a snapshot.
+// listedOnlyOn reports whether a person would see m as the only node with a key. For a token that has stayed closed since its return or its
+// rollback, the person has only Keyferry's list, which may be out of date.
 func (w *world) listedOnlyOn(m *machine, k *key) bool {
 	r, _ := w.last.row(k)
 	listed := slices.DeleteFunc(w.seated(k.slot), func(o *machine) bool {
@@ -52,6 +55,8 @@ func (w *world) listedOnlyOn(m *machine, k *key) bool {
 // checkLosses: only a fault, a program or a person who has named the key takes its last working copy.
 func (w *world) checkLosses(*view) error {
 	for _, k := range w.keys {
+		// The loss of the last copy is explained by a fault, by another program's deletion, by an expected order to destroy the key, or by
+		// an accepted refusal that named the key.
 		if k.usable() && k.hadCopy && len(w.copies(k)) == 0 && !w.faulted && !k.deleted && k.mayEnd == notEnded && !mentions(w.named, k) {
 			return w.broken(lossUnnamed, "%s", k)
 		}

@@ -31,7 +31,7 @@ type machine struct {
 
 	seats    map[string]*seat // by slot
 	removed  map[string]*seat // tokens that have left their slot
-	missed   *record          // the record when it stopped: all that it knows
+	missed   *record          // the record when the machine stopped; it has missed all later changes
 	api      *http.Client
 	sessions map[string]http.CookieJar // by person
 
@@ -50,9 +50,9 @@ type seat struct {
 	mode, serial string // as Keyferry says
 	code         string // the last one that worked
 	closed       bool
-	wentBack     bool  // with its machine, and has not been open since
+	wentBack     bool  // it was returned to a snapshot, and has not been open since
 	failed       bool  // the HSM does not show it
-	seen         token // when it was last open
+	seen         token // its keys when it was last open
 }
 
 func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
@@ -237,7 +237,7 @@ func (m *machine) get(path string, into any) error {
 type process struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
-	told  bool // to end
+	told  bool // it was sent a signal to end
 }
 
 func startProcess(log, path string, args ...string) (*process, error) {

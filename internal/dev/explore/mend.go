@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// To mend the cluster means to repair, one step at a time, all that earlier steps have left wrong: stopped nodes, closed slots, missing keys
+// and waiting requests. The same search tells checkAlerts whether the cluster has a reason for an alert.
+
 // wholeActions concern the whole cluster, and consist of other steps.
 func wholeActions() []action {
 	return []action{
@@ -66,18 +69,22 @@ func (w *world) remedy(v *view) (step, bool) {
 	return step{}, false
 }
 
+// keyRemedy returns the action, and its variant, against the first thing that is wrong with a key. The action is empty if there is nothing
+// to do.
 func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 	switch holders := len(w.holders(k)); {
 	case k.request != "":
 		return "withdraw-request", ""
-	case k.escrowed && !cmp.Or(w.masterOf(v, k), k).usable():
+	case k.escrowed && !cmp.Or(w.masterOf(v, k), k).usable(): // its master key is gone
 		return "remove-escrow", ""
-	case !k.expected() && v.escrow.isMaster(k) && w.find(func(o *key) bool { return w.masterOf(v, o) == k }) == nil:
+	case !k.expected() && v.escrow.isMaster(k) && w.find(func(o *key) bool { return w.masterOf(v, o) == k }) == nil: // an ended master key that no key needs
 		return "remove-master", ""
 	case !k.expected():
+	// Only keys with an even number are restored, so that other lost keys get their loss confirmed.
 	case holders == 0 && len(k.files) > 0 && k.number%2 == 0 && w.twin(k) == nil:
 		return "restore-key", ""
-	case k.vanished && w.find(func(o *key) bool { return o.escrowed && w.masterOf(v, o) == k }) != nil: // those leave escrow first
+	// The keys under a vanished master key leave escrow first.
+	case k.vanished && w.find(func(o *key) bool { return o.escrowed && w.masterOf(v, o) == k }) != nil:
 	case holders == 0:
 		return "confirm-loss", ""
 	case k.unsure || w.twin(k) != nil:
@@ -158,6 +165,7 @@ func (w *world) mend() error {
 	})
 }
 
+// good reports whether Keyferry calls its backups "good": the cluster would survive the loss of all nodes.
 func (w *world) good() (bool, error) {
 	var b backups
 	err := w.first().get("/backups", &b)

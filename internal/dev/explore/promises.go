@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// A promise is something that Keyferry must keep true after every step. DESIGN.md lists them. The comment of a check function states its
+// promise after the colon.
+
 // A kind is a way to break a promise. A run reports each kind once.
 type kind struct {
 	name      string
@@ -83,6 +86,7 @@ func (w *world) checkPresent(v *view) error {
 			}
 
 			h, signs := v.tokens[place{node, k.slot}][k.fingerprint]
+			// Certificates that seemed lost have come back, by a client's order that was still waiting.
 			if k.lostCerts != "" && h.certs == k.lostCerts {
 				k.certs = h.certs
 				k.lostCerts = ""
@@ -111,6 +115,7 @@ func (w *world) checkExpected(v *view) error {
 			continue
 		}
 
+		// Keyferry cannot know that the key is gone from a token that has stayed closed since its return or its rollback.
 		if slices.ContainsFunc(w.members, func(m *machine) bool {
 			return m.unread[k.slot] && !m.open(k.slot) && slices.Contains(r.Holders, m.name)
 		}) {
@@ -125,6 +130,7 @@ func (w *world) checkExpected(v *view) error {
 			}
 		}
 
+		// If another program has deleted the last copy of a listed key in this step, a new audit entry must name the key.
 		if k.deleted && !k.vanished && !k.unlisted && w.mark.Seq > 0 && !slices.ContainsFunc(v.since(w.mark), func(e auditEntry) bool {
 			return strings.Contains(e.Detail, k.fingerprint[:16]) || mentions(e.Detail, k)
 		}) {
@@ -239,7 +245,8 @@ func (w *world) checkSettings(v *view) error {
 	return nil
 }
 
-// settings describes accounts, policies, clients and slots. A restore disables accounts, so that can be left out.
+// settings describes accounts, policies, clients and slots, for a comparison. The text says which accounts are disabled only if disabled is
+// true, because a restore disables accounts.
 func (r *record) settings(disabled bool) string {
 	var lines []string
 	for name, p := range r.people {
@@ -298,7 +305,7 @@ func (v *view) settings(disabled bool) string {
 	return r.settings(disabled)
 }
 
-// backupAlerts are true until the next backup.
+// backupAlerts are the alerts that are justified after any change, until the next backup.
 var backupAlerts = []string{"keys_not_backed_up", "key_backups_outdated", "state_not_backed_up", "codes_not_backed_up", "restore_unfinished"}
 
 // checkAlerts: a cluster with nothing wrong has no alert.
@@ -309,8 +316,9 @@ func (w *world) checkAlerts(v *view) error {
 	return w.noAlertsBut(v, backupAlerts...)
 }
 
+// noAlertsBut requires that no node has an alert, except the excused kinds and those that the history has given a reason for.
 func (w *world) noAlertsBut(v *view, excused ...string) error {
-	excused = append(slices.Clone(excused), "application_lacks_code") // the explorer's own has all slots, and knows the manual codes
+	excused = append(slices.Clone(excused), "application_lacks_code") // the explorer's application has all slots, and knows the manual codes
 	if w.alarmed {
 		excused = append(slices.Clone(excused), "security_alerts")
 	}

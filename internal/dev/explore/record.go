@@ -37,12 +37,12 @@ func (r *record) covers(act, slot string) bool {
 }
 
 type slotSettings struct {
-	sync     string
-	follows  bool // deletions follow
-	limited  bool // it allows only new CA keys
+	sync     string // how keys are copied: automatic, approval or manual
+	follows  bool   // if another program deletes a key from one token, the other nodes delete it too
+	limited  bool   // it allows only new CA keys
 	isolated bool
 	selected bool // only one account may work with it
-	seals    bool
+	seals    bool // it makes keys non-extractable once they are copied
 }
 
 type person struct {
@@ -51,7 +51,8 @@ type person struct {
 	disabled bool
 }
 
-// An entry is what programs find a key by.
+// An entry is what programs find a key by: its label, its ID and its certificates. The copies of a key can have different entries for a
+// while.
 type entry struct {
 	label, id string
 	certs     string // the SHA-256 of each certificate, sorted
@@ -81,6 +82,8 @@ const (
 	master    = "master" // opens keys in escrow
 )
 
+// A key is what the explorer expects of one key. Steps refer to it by its number. Its stem, such as "key7", identifies it in Keyferry's
+// messages even after a renaming.
 type key struct {
 	number      int
 	slot        string
@@ -89,13 +92,13 @@ type key struct {
 	alias       string // the stem of a label that it has taken over
 	shares      string // the stem of a label that it was created with while another key had it
 	use         string // its purpose; empty if nobody has decided it
-	wasCA       bool   // a person has loosened that, so a backup may have the stricter one
+	wasCA       bool   // its purpose may have been "ca" before a person changed it, so a backup may have that stricter purpose
 	public      []byte // in PKIX form
 	fingerprint string
 	entry
 
-	wraps    bool // it is symmetric, and does nothing else
-	envelope *envelope
+	wraps    bool      // it is symmetric, and does nothing else
+	envelope *envelope // a data key that it has wrapped, with a ciphertext; see clientWrap
 
 	derives  bool // a client has created it with CKA_DERIVE
 	listed   bool // Keyferry has listed it
@@ -106,15 +109,15 @@ type key struct {
 
 	hadCopy     bool // a working token had it when the cluster last settled
 	sealed      bool // its slot has made it non-extractable
-	sealAsked   bool // its client is waiting for that
+	sealAsked   bool // its client has asked for a non-extractable key, and is waiting for the sealing
 	waived      bool // a person has accepted it while it had no backup
 	escrowed    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them
 
-	certified bool   // it has had a certificate, and nobody has confirmed the loss of that
+	certified bool   // it has had a certificate, and nobody has confirmed the loss of that certificate
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
-	lost, fallback entry // its latest entry that no token has kept, and the earlier one that became current instead
+	lost, fallback entry // lost is its latest entry that no token has kept; fallback is the earlier entry that became current instead
 
 	end     ending
 	mayEnd  ending // if an order to destroy it appears, this explains it
@@ -122,8 +125,8 @@ type key struct {
 	request string // the request to destroy it that waits for approval
 
 	files          []string // the stored backups that Keyferry has named for it
-	tested, missed bool     // a drill with the current code has verified it in its slot; has reported it as absent
-	opened         bool     // one has verified it in any token
+	tested, missed bool     // a drill with the current recovery code has verified it in its own slot (tested), or reported it as absent (missed)
+	opened         bool     // such a drill has verified it on any token
 }
 
 func (k *key) String() string {
@@ -141,7 +144,7 @@ func (k *key) expected() bool { return k.listed && k.end == notEnded }
 // usable reports whether the key is expected, and on some token.
 func (k *key) usable() bool { return k.expected() && !k.vanished }
 
-// stays reports whether the key cannot be copied.
+// stays reports whether the key is not extractable, and so cannot be copied to another token.
 func (k *key) stays() bool { return k.kind == fixed || k.sealed }
 
 // revive records that a copy of a key is back, possibly with an earlier entry.

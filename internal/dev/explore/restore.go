@@ -142,7 +142,8 @@ func (m *machine) tasks(item string) ([]task, error) {
 	return nil, err
 }
 
-// asRestorers adds people to a command, and returns its input.
+// asRestorers adds the named people to the arguments of a restore command. It also returns the command's input: the recovery code and their
+// passwords.
 func (w *world) asRestorers(names []string, args ...string) (input string, _ []string) {
 	input = w.code
 	for _, name := range names {
@@ -279,6 +280,8 @@ func (w *world) awaitListed(m *machine) error {
 	})
 }
 
+// checkRestored: a restore returns each expected key with its latest entry, and no key that was ordered destroyed. messages go into the
+// report.
 func (w *world) checkRestored(m *machine, messages []string) error {
 	tokens, err := m.readTokens()
 	if err != nil {
@@ -289,6 +292,8 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 		switch h, back := tokens[k.slot][k.fingerprint]; {
 		case back && k.ordered:
 			return w.broken(notDestroyed, "the restore has brought back %s", k)
+		// These keys need not come back: one that has ended, one that was never extractable, one that a person has accepted without a
+		// backup, and one whose names another key has too.
 		case !k.expected() || k.kind == fixed || (k.waived && !back) || w.twin(k) != nil:
 		case !back:
 			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)

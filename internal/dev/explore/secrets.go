@@ -62,6 +62,7 @@ func (s session) proof(key pkcs11.ObjectHandle) []byte {
 		return nil
 	}
 
+	// Doubling twice in GF(2^128) gives the subkey K2, which CMAC uses for a padded last block.
 	for range 2 {
 		carry := subkey[0] >> 7 * 0x87
 		for i := aes.BlockSize - 1; i >= 0; i-- {

@@ -79,7 +79,7 @@ func (w *world) learn(v *view) {
 	}
 }
 
-// reveals reports whether a holder of a key has just opened its token, on which Keyferry did not know of that copy.
+// reveals reports whether m has just opened a token with a copy of k that Keyferry did not know of.
 func (w *world) reveals(m *machine, k *key) bool {
 	r, _ := w.last.row(k)
 	return m.unread[k.slot] && m.open(k.slot) && !slices.Contains(r.Holders, m.name)
@@ -128,6 +128,7 @@ func (w *world) conclude(v *view) {
 	}
 }
 
+// checkMembers checks that a node has a quorum and a running leader, and knows which members are running.
 func (w *world) checkMembers(m *machine, s status) error {
 	if !s.Quorum || len(s.Nodes) != len(w.members) {
 		return w.broken(notSettled, "%s lists %d of %d nodes, and its quorum is %t", m.name, len(s.Nodes), len(w.members), s.Quorum)
@@ -200,6 +201,7 @@ func (w *world) checkCopies(v *view) error {
 				return w.broken(notDestroyed, "%s is still on %s", k, m.name)
 			case has != slices.Contains(r.Holders, m.name):
 				return w.broken(notSettled, "%s is on %s: %t, but Keyferry says %q", k, m.name, has, state)
+			// The remaining cases require a copy, which needs a node to send the key, a known entry, and no other key with its names.
 			case !source || !k.usable() || k.unsure || w.twin(k) != nil:
 			case w.sealDue(v, k) && !m.seats[k.slot].seen[k.fingerprint].sealed:
 				return w.broken(notSettled, "%s stays extractable on %s", k, m.name)

@@ -34,7 +34,8 @@ func (w *world) targets(s step) (list []target) {
 	return list
 }
 
-// together runs an action for all targets. Their commands overlap, and they take turns with the record. One success is enough.
+// together runs an action for all targets. The commands overlap, but only the run that holds w.turn uses the world. The step counts as
+// refused only if all runs are.
 func (w *world) together(a *action, targets []target) error {
 	if len(targets) == 1 {
 		return a.run(w, targets[0])
@@ -52,8 +53,8 @@ func (w *world) together(a *action, targets []target) error {
 	}
 
 	runs.Wait()
-	// a command that finds its change done needs no audit entry
 	w.turn = nil
+	// The audit entries cannot be counted, because a command that finds its change done needs none.
 	w.changes = nil
 	first := results[0]
 	if results = slices.DeleteFunc(results, refused); len(results) == 0 {

@@ -26,12 +26,13 @@ import (
 // A token has the keys that sign, by the fingerprint of the public key that verifies them. A key that does not sign has its label instead.
 type token map[string]held
 
+// held is a key as the explorer has read it from a token.
 type held struct {
 	entry
 	public  []byte
 	ca      bool // it has a CA certificate
 	objects int  // certificates with its ID, also those of issuers
-	taken   bool // the code is enough to take it out
+	taken   bool // a program with only the slot's code can extract it; see session.takes
 	sealed  bool // it is not extractable
 }
 

@@ -16,6 +16,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
+// A PKCS#11 module reads its configuration from the environment, and only once. So the explorer starts itself as a child process for each
+// use of a module (see usePKCS11). This file is that child: it reads calls as JSON, and writes the answers.
+
 // moduleVariable makes this program a child that uses the PKCS#11 module at that path.
 const moduleVariable = "KEYFERRY_EXPLORE_MODULE"
 
@@ -304,7 +307,7 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 	return keys, nil
 }
 
-// takes reports whether a key is wrapped under one whose value this program has chosen.
+// takes reports whether a key can be extracted, by wrapping it under an AES key whose value this program has chosen.
 func (s session) takes(key pkcs11.ObjectHandle) bool {
 	own, err := s.p.CreateObject(s.h, []*pkcs11.Attribute{attribute(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attribute(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
 		attribute(pkcs11.CKA_TOKEN, false), attribute(pkcs11.CKA_WRAP, true), attribute(pkcs11.CKA_VALUE, challenge[:])})
@@ -322,8 +325,8 @@ func (s session) complete(k *foundKey) error {
 	}
 
 	for _, point := range points {
-		// of a point, which an octet string may enclose
 		curve := elliptic.P256()
+		// The size of an uncompressed point. An octet string may enclose the point, so it is taken from the end.
 		size := 65
 		if len(point) > 2*size {
 			curve = elliptic.P521()

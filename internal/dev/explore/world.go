@@ -15,6 +15,9 @@ import (
 	"time"
 )
 
+// This file has the state of one history: a sequence of steps on a fresh cluster. The world holds the real machines. Its record (see
+// record.go) is the explorer's own model of what they should contain.
+
 var (
 	nodeNames = []string{"node1", "node2", "node3"}
 	slotNames = []string{"ca", "web"}
@@ -26,17 +29,23 @@ const (
 	application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
 )
 
-// A program is the build of Keyferry that is explored.
+// A program is the build of Keyferry that is explored. It can be an earlier release, so the flags say which features it has. loadProgram
+// infers them from the commands and options that the build knows.
 type program struct {
 	path     string
-	keysHelp string
-	isolates bool // it has isolated slots, and policies for one slot
-	repairs  bool // it has remedies for the faults of machines
-	domains  bool // it has key domains
-	carries  bool // it names losses, and keeps what opens a token when a node comes back
-	spares   bool // its key domains have spare codes
-	presets  bool // it proposes the settings of a slot
-	merges   bool // it imports several revocation lists at once, and revokes and signs in one action
+	keysHelp string // the output of "keyferry keys --help"
+	isolates bool   // it has isolated slots, and policies for one slot
+	repairs  bool   // it has remedies for the faults of machines
+	domains  bool   // it has key domains
+
+	// carries stands for two features, which are both inferred from the command "slots restore-code". A command names what it would destroy,
+	// and needs --accept-loss. And a node that returns to the cluster or to a snapshot keeps, or can restore, the codes that open its
+	// tokens.
+	carries bool
+
+	spares  bool // its key domains have spare codes
+	presets bool // it proposes the settings of a slot
+	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
 }
 
 func loadProgram(path string) (program, error) {
@@ -57,6 +66,7 @@ func (p program) has(command string) bool { return strings.Contains(p.keysHelp, 
 // hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
 func (p program) hasSecrets() bool { return p.has("purpose") }
 
+// beside returns the path of another file of the same build, such as keyferry-client.
 func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
 
 // conditions are what a history runs under.
@@ -72,45 +82,45 @@ type world struct {
 	conditions
 	*record
 
-	dir, nas string // for the machines; for their backups
+	dir, nas string // dir has the files of the machines, and nas is the destination of their backups
 	host     string // its own loopback address
 	port     int    // the last one used
 	members  []*machine
-	owner    *machine // has the owner key
-	snapshot *snapshot
+	owner    *machine          // has the owner key
+	snapshot *snapshot         // the latest one; nil if there is none, or if the record could not follow a return to it
 	codes    []string          // all recovery codes, the newest first
 	spares   map[string]string // all spare codes, by check value
 	cards    []string          // all cards for backups, the newest first
 
-	left    map[string]*machine // those that were removed or left behind, and can come back
+	left    map[string]*machine // by name, the machines that were removed or lost, and can come back
 	emptied map[string]bool     // the slots that have been without tokens
 	turn    *sync.Mutex         // guards the world while a step runs on several nodes
 
 	credentials []*credential     // all that were ever issued
-	lists       map[int][]grant   // who could use each key after the last step
-	approvers   []string          // who has approved a request since
+	lists       map[int][]grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
+	approvers   []string          // the people who have approved a request since lists was read
 	abandoned   []string          // requests that may still wait, but that nobody approves
 	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
 
-	crls map[string]*crlRecord // by fingerprint
+	crls map[string]*crlRecord // the revocation lists of each key, by the key's fingerprint
 
-	expiring    map[string]bool     // certificates, by SHA-256
-	opened      map[string]contents // backups, by path
+	expiring    map[string]bool     // for each certificate that the explorer has issued, by SHA-256, whether it expires in two days
+	opened      map[string]contents // the contents of the backups that were opened, by path
 	stored      map[string]bool     // the names of all files that the destination has had
 	nodeLost    bool                // a machine has left, and with it the knowledge of its backups
-	policyLasts bool                // a slot without tokens has had a policy, which the record lacks
+	policyLasts bool                // a slot that lost all its tokens had a policy; the record has dropped it, but Keyferry may still enforce it
 	wentBack    bool                // the cluster has given up a part of its history, or may have
 	alarmed     bool                // something has happened that is a security alert
 
-	drilled, drillMissed bool // there was a drill; the last one did not verify all keys
+	drilled, drillMissed bool // drilled: a drill has run; drillMissed: the last one did not verify all keys
 	routine              bool // routineChanges has run
 
 	last       *view      // the cluster when it last settled
 	mark       auditEntry // the end of the audit log at that time
-	changes    []string   // the acts that have succeeded since
-	named      string     // the refusals whose losses were accepted since
-	faulted    bool       // a fault has taken tokens or their contents since
-	transcript []string
+	changes    []string   // the acts that have succeeded since then, which the audit log must have
+	named      string     // the texts of the refusals that were overridden with --accept-loss since then; they name what may be lost
+	faulted    bool       // a fault has taken tokens or their contents since then
+	transcript []string   // the commands that a person would type to repeat the history
 }
 
 // newWorld prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
@@ -173,10 +183,13 @@ func (w *world) setUp() error {
 	return w.settle()
 }
 
-// deliverCodes lets the explorer have the codes that no person has.
+// deliverCodes registers the explorer as an application, so that Keyferry writes the codes of the slots into files. The explorer needs them
+// to read the tokens whose code no single person knows: a generated one, or one that custodians share.
 func (w *world) deliverCodes(m *machine) error {
+	// A slot without settings in the record and without tokens no longer exists.
 	slots := slices.DeleteFunc(slices.Clone(slotNames), func(slot string) bool { return w.slots[slot].sync == "" && len(w.seated(slot)) == 0 })
 	args := []string{"apps", "add", application, "--slot", strings.Join(slots, ","), "--codes", "file"}
+	// The code of a shared slot is delivered only with this option.
 	if hasCustodians(w, target{}) {
 		args = append(args, "--manual-codes")
 	}
@@ -217,12 +230,14 @@ func (w *world) holders(k *key) []*machine {
 	return slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return !m.holds(k) })
 }
 
-// current reports whether a node can work with a key, and has its latest entry. A change there does not conflict with another.
+// current reports whether a node can work with a key, and has the key's latest label, ID and certificates (its entry). A change of the key
+// on that node then does not conflict with an earlier change on another.
 func (w *world) current(m *machine, k *key) bool {
 	return k.usable() && !k.unsure && m.open(k.slot) && m.holds(k) && m.seats[k.slot].seen[k.fingerprint].entry == k.entry
 }
 
-// doubt marks the keys whose copies differ. It is called before some copies are lost, and after old ones have come back.
+// doubt marks a key as unsure if some holder lacks its latest entry, because the explorer then cannot predict which entry survives. It is
+// called before some copies are lost, and after old ones have come back.
 func (w *world) doubt(keys ...*key) {
 	for _, k := range keys {
 		for _, m := range w.holders(k) {

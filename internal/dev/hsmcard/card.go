@@ -90,8 +90,8 @@ type Card struct {
 	files           map[uint16][]byte // keys are in PKCS #8
 	capacity        int               // for all files, in bytes
 	pins            map[byte]*pin     // by reference
-	dkek            [32]byte
-	shares, missing byte
+	dkek            [32]byte          // the device key encryption key, under which the card wraps keys
+	shares, missing byte              // the number of shares that the DKEK consists of, and how many of them are not imported yet
 	pinsSeen        int
 	watch           func(instruction byte) pivcard.Action
 	limit           int  // see LimitFileCommands
@@ -99,7 +99,7 @@ type Card struct {
 
 	// Lost without power:
 	selected, verified bool
-	current            uint16
+	current            uint16 // the selected file
 }
 
 // NewCard returns a card that is not initialized.

@@ -42,10 +42,9 @@ func parseAPDU(b []byte) (a apdu, valid bool) {
 	a = apdu{class: b[0], instruction: b[1], p1: b[2], p2: b[3], expected: 256}
 	b = b[4:]
 	width := 1
-	if len(b) >= 3 && b[0] == 0 {
-		// what fits into a message of vpcd
+	if len(b) >= 3 && b[0] == 0 { // the extended form, with lengths of two bytes
 		width = 2
-		a.expected = 0xfff0
+		a.expected = 0xfff0 // what fits into a message of vpcd
 		b = b[1:]
 	}
 

@@ -66,10 +66,10 @@ type Card struct {
 
 // A session is the state that a card loses without power.
 type session struct {
-	elsewhere    bool // another application is selected
-	verified     bool
-	justVerified bool // by the last command
-	manager      bool
+	elsewhere    bool   // an application other than PIV is selected
+	verified     bool   // the PIN was given
+	justVerified bool   // the last command gave the PIN
+	manager      bool   // the host has authenticated with the management key
 	witness      []byte // of an authentication with the management key
 	received     []byte // of chained commands
 	unsent       []byte // of a long response

@@ -72,7 +72,7 @@ func (c *Card) change(a apdu) status {
 	known := &c.pin
 	changed := &c.pin
 	switch {
-	case len(a.data) != 2*codeSize || a.data[codeSize+minCode-1] == padding[0]:
+	case len(a.data) != 2*codeSize || a.data[codeSize+minCode-1] == padding[0]: // malformed, or the new code is shorter than minCode
 		return wrongData
 	case a.p2 == pukReference && a.instruction == insChange:
 		known = &c.puk

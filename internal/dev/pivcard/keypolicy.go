@@ -76,8 +76,11 @@ func (c *Card) useWithTouch(a apdu) ([]byte, status) {
 	return data, s
 }
 
+// changeByRules is change with the rule of RefuseSimplePINs. The data of the command are the present code and the new one, each padded to
+// codeSize bytes. change refuses any other length.
 func (c *Card) changeByRules(a apdu) status {
 	if c.rules.variety && len(a.data) == 2*codeSize {
+		// The padding byte is always counted, whether or not the new code has it. So a code that repeats one character gives two bytes.
 		different := map[byte]bool{padding[0]: true}
 		for _, b := range a.data[codeSize:] {
 			different[b] = true

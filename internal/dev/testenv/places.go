@@ -64,7 +64,7 @@ func (p *places) take(t testing.TB) {
 	}
 }
 
-// enter reports whether a test has to wait for a place.
+// enter reports whether a test has to wait for a place. It need not if it, its parent or one of its subtests has one or waits for one.
 func (p *places) enter(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,8 +105,8 @@ func (p *places) await(count int) (place net.Listener, err error) {
 	return place, err
 }
 
-// stopWaiting reports whether a wait is over. If waiting tests use up -parallel, then those with places are paused, and their parallel
-// subtests cannot start until one of the waiting tests has ended.
+// stopWaiting reports whether a wait is over: because done is true, or to avoid a deadlock. If the waiting tests use up -parallel, then the
+// tests with places are paused, and their parallel subtests cannot start until one of the waiting tests has ended.
 func (p *places) stopWaiting(done bool) bool {
 	parallel, _ := strconv.Atoi(flag.Lookup("test.parallel").Value.String())
 	p.mu.Lock()

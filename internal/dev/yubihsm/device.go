@@ -22,7 +22,7 @@ type Device struct {
 
 	mu       sync.Mutex
 	objects  []*Object
-	writes   map[name]byte
+	writes   map[name]byte // how often an object was stored under each type and ID
 	sessions [16]*session
 	last     Command // what the current message has done inside a session
 }
@@ -141,6 +141,7 @@ func (d *Device) run(c Command, in *input) []byte {
 	panic(badCommand)
 }
 
+// has reports whether the firmware has an algorithm. AES keys need version 2.3, and AES-KWP needs 2.4.
 func (d *Device) has(a Algorithm) bool {
 	return a < aes128 || (a < aesKWP && d.minor >= 3) || d.minor >= 4
 }

@@ -124,6 +124,7 @@ func (d *Device) store(o *Object) {
 	d.objects = append(d.objects, o)
 }
 
+// matches reports whether an object passes the filter of listObjects, which is a sequence of tags, each followed by its value.
 func (o *Object) matches(filter input) bool {
 	ok := true
 	for ok && len(filter) > 0 {

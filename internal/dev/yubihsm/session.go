@@ -17,8 +17,8 @@ type session struct {
 	user               Object // the authentication key
 	enc, mac, replyMAC []byte // keys
 	chain              []byte // the MAC of the last message
-	proof              []byte // by which the host must authenticate
-	counter            uint64 // 0 until it has
+	proof              []byte // the cryptogram with which the host must authenticate
+	counter            uint64 // of the messages; 0 until the host has authenticated
 	used               time.Time
 }
 
@@ -50,6 +50,7 @@ func (d *Device) receive(c Command, in *input) []byte {
 	require(int(id) < len(d.sessions) && !d.sessions[id].expired(), badSession)
 	s := d.sessions[id]
 	chain := cmac(s.mac, s.chain, whole[:len(whole)-macSize])
+	// The MAC must be right, and authenticate must be the first message of a session and no other.
 	genuine := bytes.Equal(*in, chain[:macSize]) && (c == authenticate) == (s.counter == 0)
 	if c == authenticate && !(genuine && bytes.Equal(body, s.proof)) {
 		d.sessions[id] = nil

@@ -49,7 +49,7 @@ const (
 	GenerateWrapKey    Command = 0x5b
 	PutAESKey          Command = 0x6d
 	GenerateAESKey     Command = 0x6e
-	PutPublicWrapKey   Command = 0x73 // this and the following need firmware 2.4
+	PutPublicWrapKey   Command = 0x73 // this and the higher numbers need firmware 2.4
 	ExportObject       Command = 0x4a
 	ImportObject       Command = 0x4b
 	ExportKey          Command = 0x74
