@@ -113,7 +113,7 @@ func TestOneTimePasswords(t *testing.T) {
 	}
 }
 
-// ClientCertificate makes a certificate and its key, as people have it on a card.
+// clientCertificate makes a certificate and its key, as people have it on a card.
 func clientCertificate(t *testing.T, name string, change func(*x509.Certificate)) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

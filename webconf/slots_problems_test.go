@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-// said are the problems of a situation, and how many slots are closed.
+// saidOf returns the problems of a situation, and how many slots are closed.
 func saidOf(v *situation.Situation) (said []string, count string) {
 	for _, p := range v.Problems() {
 		said = append(said, p.Severity+": "+p.Text+" "+p.Path)

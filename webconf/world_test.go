@@ -258,7 +258,7 @@ func (a *appliance) browser(t testing.TB) *browser {
 	return b
 }
 
-// base.LoggedIn is a browser with a session.
+// loggedIn is a browser with a session.
 func (a *appliance) loggedIn(t testing.TB) *browser {
 	t.Helper()
 	b := a.browser(t)

@@ -44,8 +44,8 @@ func mayOpen(c *base.Call, address string) bool {
 type alertsView struct {
 	Alerts, Notes []AlertView
 	Unheard       []string // nodes whose own problems are not known
-	Comparing     bool     // those of keys are not current
-	Recipients    bool     // of notifications are set up
+	Comparing     bool     // the comparison of keys is still running, so alerts about keys are not current
+	Recipients    bool     // some recipient of notifications is set up
 }
 
 // An AlertView is an alert without repeated text.

@@ -74,7 +74,7 @@ func showRecipientForm(c *base.Call, f *base.Form) error {
 	return c.Show(d.Page(f))
 }
 
-// recipientInputs returns the fields that depend on the kind.
+// recipientInputs returns the fields that depend on the kind. changes is true for an existing recipient, whose secrets may stay empty.
 func recipientInputs(kind string, changes bool) []base.Input {
 	optional := func(in base.Input) base.Input {
 		in.Optional = true

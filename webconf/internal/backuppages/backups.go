@@ -30,19 +30,20 @@ type BackupsView struct {
 	situation.Backups
 	Choice base.NodeChoice // of "Back up now"
 	List   listing.List[nodeBackups]
-	Best   nodeBackups // the node whose download has the most keys
+	Best   nodeBackups // the reachable node whose download has the most keys
 
 	ThroughSoftware []string // see slotpages.SlotsThroughSoftware
 	Edition         string   // of the recovery sheet
 }
 
+// A nodeBackups is the row of one node in the list of backups.
 type nodeBackups struct {
 	Node    string
-	Runs    []situation.BackupRow
+	Runs    []situation.BackupRow // its last backup in each destination
 	Newest  time.Time
-	Lacks   situation.Lack
-	Reached bool
-	Option  base.NodeOption
+	Lacks   situation.Lack  // the keys that a new backup of this node would not contain
+	Reached bool            // a form can act on the node now
+	Option  base.NodeOption // its checkbox for "Back up now"
 }
 
 // Headings returns the headings of the list, with the action columns if the user may create backups.
@@ -81,6 +82,7 @@ func BackupsPageOf(s *situation.Situation, people *fsm.Restorers, choice base.No
 		if len(choice.Nodes) > 0 {
 			row.Option = choice.Nodes[i]
 		}
+		// The best node is the reachable one that lacks the fewest keys. In a tie, this node wins.
 		if fewer := v.Best.Lacks.Keys - row.Lacks.Keys; row.Reached && (v.Best.Node == "" || fewer > 0 || (fewer == 0 && n.Node == s.Node)) {
 			v.Best = row
 		}
@@ -103,6 +105,7 @@ func createBackup(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+	// Vouch lets the recovery code prove which cluster a backup belongs to. It is missing after a change of the cluster's owner.
 	if len(m.Vouch) == 0 {
 		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
 	}

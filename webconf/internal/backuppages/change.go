@@ -11,6 +11,10 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
+// After the recovery code or the smart cards for backups have changed, each key domain must be "relocked": its key is wrapped again, so that
+// the new code or cards open it. That takes the previous code or the domain's spare code, which is a second code for that one domain. These
+// pages list what is left to do, and collect the codes and cards.
+
 const (
 	changeCardsPath = base.ChangeCodePath + "/cards/"
 )
@@ -18,7 +22,7 @@ const (
 // A ChangeView is the data of the page that completes a change of the recovery code.
 type ChangeView struct {
 	Plan    change.Plan
-	OneLoss string
+	OneLoss string          // a warning if the loss of a single card would be too much; see change.OneLoss
 	Open    *restore.Opened // waits for smart cards
 	Prompt  *cardprompt.Prompt
 }
@@ -46,7 +50,8 @@ func submitChange(c *base.Call) error {
 	return continueChange(c, f, codes)
 }
 
-// continueChange clears the codes, or holds them until the cards have answered.
+// continueChange relocks the domains with the given codes. If a domain needs smart cards, it keeps the codes in memory until the cards have
+// answered. Otherwise it wipes them.
 func continueChange(c *base.Call, f *base.Form, codes change.Codes) error {
 	c.ExtendDeadline(base.UploadTime)
 	cards, err := change.Continue(c.Request().Context(), c.Member.State(), c.Member.Domains, c.Member.Backups, c.Actor, codes)
@@ -58,7 +63,7 @@ func continueChange(c *base.Call, f *base.Form, codes change.Codes) error {
 	codes.Clear()
 	if err != nil {
 		field := slotpages.CeremonyField(err)
-		if field == "spare" { // there are several, and the message names the slot
+		if field == "spare" { // the form has a spare code for each slot, and the message names the slot
 			field = ""
 		}
 		return c.ShowAgain(f, field, err, showChange)

@@ -23,12 +23,13 @@ const (
 	destinationRoute    = paths.Destinations + "/:name"
 )
 
-// A destinationView is a destination on all nodes that have it.
+// A destinationView is a destination on all nodes that have it. A destination is either added, and then stored in the cluster for all nodes,
+// or fixed, which means set in a node's configuration file.
 type destinationView struct {
-	fsm.Destination // of a fixed one only the name, and the address if this node has it
-	Added, BuiltIn  bool
+	fsm.Destination      // of a fixed destination only the name, and the address if this node has it
+	Added, BuiltIn  bool // BuiltIn: the node's data directory, which is used if there is no other destination
 	Runs            []situation.BackupRow
-	Choice          base.NodeChoice // of the test
+	Choice          base.NodeChoice // the nodes on which to test it
 }
 
 // Differs reports whether a node stores its backups at another address than the one shown, as its configuration file can make it do.

@@ -23,6 +23,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// A drill proves that the keys in a backup can be restored, without restoring them. Its result is signed by the node that ran it.
+
 const maxDrilledKeys = 500
 
 // A DrillView is the data of the page that lists drills and starts one.
@@ -131,11 +133,11 @@ func submitDrillCard(c *base.Call) error {
 
 type drillResultView struct {
 	Drill    syncpkg.Drill
-	Sum      fsm.Drill
+	Sum      fsm.Drill            // the cluster's record of the drill, with its counts
 	Keys     []syncpkg.DrilledKey // failures first
 	FileName string
 	Path     string
-	KeyPath  string // of the key that signed
+	KeyPath  string // the address of the identity key that signed the result
 }
 
 func drillResultPage(c *base.Call) error {

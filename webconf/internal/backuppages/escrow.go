@@ -19,12 +19,15 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// A key in escrow has a copy that the cluster keeps, wrapped for a master escrow key in an HSM. With that copy, the key can be recovered after
+// all tokens have lost it.
+
 // An EscrowView is the data of the page of key escrow.
 type EscrowView struct {
 	escrow.View
 	List     listing.List[escrow.Key]
-	Node     string   // that creates master escrow keys
-	Slots    []string // of that node that can have them
+	Node     string   // the node on which the form creates a master escrow key
+	Slots    []string // the slots of that node that allow key escrow
 	Defaults []string // slots with an active master escrow key
 	Approval string   // who must approve a recovery; empty if no policy is set
 }
@@ -161,7 +164,7 @@ func chooseEscrowSlot(c *base.Call) error {
 // An EscrowedView is the data of the page of one key in escrow.
 type EscrowedView struct {
 	escrow.Key
-	Node     string   // to which it is recovered
+	Node     string   // the node to which the key is recovered
 	Slots    []string // of that node
 	Approval string
 	Access   explain.Answer

@@ -14,6 +14,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// After a restore or a forced recovery, a checklist has an item for each thing that is left to do, and each item lists its tasks. An item ends
+// when it is done, or when a user dismisses it with a reason.
+
 type checklistView struct {
 	checklist.List
 	Cards []itemCard
@@ -55,6 +58,7 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 	}
 
 	for _, node := range v.Names() {
+		// The items for slots and keys are worked off on this node. Other nodes get a link if the item for nodes has a task for them.
 		first := node == v.Node && (l.Item(fsm.ItemSlots).State == checklist.Open || l.Item(fsm.ItemKeys).State == checklist.Open)
 		if first || slices.ContainsFunc(l.Item(fsm.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
 			view.Flows = append(view.Flows, base.Crumb{Text: node, Path: v.PageOn(node, base.RestoreFlowPath)})
@@ -77,7 +81,7 @@ func itemMark(item checklist.Item) words.Mark {
 	return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Open"}
 }
 
-// taskLink returns the page of a task, where each task of an item has its own.
+// taskLink returns the page on which a task is done, and the text of the link. Both are empty if the task has no page of its own.
 func taskLink(t checklist.Task) (path, action string) {
 	switch t.Need {
 	case checklist.CreateSlot:
@@ -128,7 +132,8 @@ func dismissItem(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if l.Item(d.Item).State != checklist.Open { // the page has no such form any more
+	// The item has ended meanwhile, so the page has no form at which to show an error. Commands is called only for its refusal.
+	if l.Item(d.Item).State != checklist.Open {
 		_, err := l.Commands(d)
 		return err
 	}

@@ -67,6 +67,7 @@ func bestForKeys(s *fsm.State, list []backups.Stored, most int) []backups.Stored
 	list = slices.DeleteFunc(backups.Newest(list, len(list)), func(b backups.Stored) bool { return b.NoKeys })
 	if s.Unfinished() {
 		wanted := filesWithMissingKeys(s)
+		// First the backups that are known to have missing keys, then the others from before the restore, and last those created since.
 		rank := func(b backups.Stored) int {
 			switch {
 			case wanted[b.File]:

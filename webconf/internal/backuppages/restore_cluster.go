@@ -53,7 +53,8 @@ func RestorePageOf(v RestoreView, f *base.Form) base.Page {
 	return base.Page{Name: "restore", Title: "Restore a lost cluster", Crumbs: base.StartCrumbs(), Form: f, Data: v}
 }
 
-// beforeRestore keeps the setup code from reaching the flow of a member, which needs an account.
+// beforeRestore lets a handler run only while the node belongs to no cluster. These routes need only the setup code, which must not give
+// access to the restore flow of a member: that needs an account.
 func beforeRestore(handle func(*base.Call) error) func(*base.Call) error {
 	return func(c *base.Call) error {
 		if c.Member != nil {

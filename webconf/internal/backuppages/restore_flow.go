@@ -20,11 +20,15 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// Once the accounts and settings of a lost cluster are restored, each node gets its slots and keys back in the "flow" of package restoreflow.
+// The flow has one step for each slot: the next thing to do for it. This page shows the steps, and collects the files, codes and cards that
+// they wait for.
+
 type flowView struct {
 	restoreflow.View
 	Rows     []stepRow
-	Outdated bool
-	AskCode  bool // for a recovery code
+	Outdated bool // the files have some missing keys only with earlier names or certificates
+	AskCode  bool // the form asks for the recovery code
 	Modules  []base.Choice
 	Open     *restore.Opened // for the template "readcards"
 	Prompt   *cardprompt.Prompt
@@ -51,7 +55,8 @@ func NewFlowView(v restoreflow.View, modules []string) flowView {
 	for _, s := range v.Steps {
 		row := stepRow{Step: s, Mark: stepMarks[s.State], Link: stepLink(s)}
 		if s.Need == restoreflow.Code || s.Need == restoreflow.NewCode {
-			row.Field = fmt.Sprintf("%s-%x", s.Need, s.Slot) // a code that was chosen is never tried as the current one
+			// The name includes the need, so that a code that was entered as a new one is never tried as the current one.
+			row.Field = fmt.Sprintf("%s-%x", s.Need, s.Slot)
 		}
 		view.Rows = append(view.Rows, row)
 		view.Outdated = view.Outdated || s.Outdated
@@ -61,6 +66,8 @@ func NewFlowView(v restoreflow.View, modules []string) flowView {
 
 // stepLink returns the page that helps a step that waits or has failed.
 func stepLink(s restoreflow.Step) base.Crumb {
+	// A step that has failed or needs a person leads to the page on which its action is done by hand. So does relocking a key domain, when it
+	// waits for a recovery code or cards. Any other step leads to the page that provides what it waits for.
 	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || (s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards)) {
 		return cmp.Or(map[restoreflow.Action]base.Crumb{
 			restoreflow.Create: {Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(s.Slot)},
@@ -82,7 +89,8 @@ func stepLink(s restoreflow.Step) base.Crumb {
 // FlowPageOf returns the page on which a node of a restored cluster gets its slots and keys.
 func FlowPageOf(v flowView, f *base.Form) base.Page {
 	p := base.Page{Name: "restoreflow", Title: "Restore slots and keys", Nav: "/backups", Guide: "restore-a-cluster", Form: f, Data: v}
-	if v.Count(restoreflow.Working) > 0 && !p.Failed() { // not live: the next page may have fields for codes
+	// Reload the whole page instead of updating it live, because the next page may have fields for codes, and those pages have no script.
+	if v.Count(restoreflow.Working) > 0 && !p.Failed() {
 		p.Refresh = base.PollSeconds
 	}
 	return p
@@ -102,7 +110,8 @@ func showFlow(c *base.Call, f *base.Form) error {
 	}
 
 	view := NewFlowView(v, c.Member.Node().Modules())
-	for _, s := range v.Steps { // before a step stops for it
+	for _, s := range v.Steps {
+		// An unfinished step may need the recovery code to open a file or a key domain. Ask for the code before the step stops for it.
 		later := s.State != restoreflow.Done && (len(v.Files) > 0 || c.Member.State().Slots[s.Slot].Domain.ID != "")
 		view.AskCode = view.AskCode || (later && !v.Unlocked) || s.Need == restoreflow.RecoveryCode
 	}

@@ -19,13 +19,13 @@ import (
 type OpenedView struct {
 	Open      *restore.Opened
 	Prompt    *cardprompt.Prompt // while it waits for smart cards
-	Ready     int                // keys that can be restored
-	Destroyed int                // of these, those that were destroyed on every node
-	Previewed bool               // the page of a key has selected it
+	Ready     int                // the number of keys that can be restored
+	Destroyed int                // how many of those were destroyed on every node
+	Previewed bool               // a key is already selected, because the user comes from its page
 	Begun     bool               // some keys were chosen before
-	Approved  map[string]bool    // by the ID of a request
+	Approved  map[string]bool    // whether each request for approval is approved, by its ID
 	Choice    BackupChoice
-	Uploaded  *fsm.Restored // where this node has the file of that restore
+	Uploaded  *fsm.Restored // the restore of the cluster, if this node still has the file that it came from
 }
 
 // NewOpenedView returns the data of the page of an opened backup.
@@ -49,6 +49,7 @@ func NewOpenedView(r restore.Opened) OpenedView {
 
 func restoreKeysPage(c *base.Call) error { return showRestoreKeys(c, beforeOpening(c), nil) }
 
+// beforeOpening returns the view of the first step, in which the user chooses a backup.
 func beforeOpening(c *base.Call) OpenedView {
 	best := func(list []backups.Stored, most int) []backups.Stored {
 		return bestForKeys(c.Member.State(), list, most)
@@ -128,14 +129,15 @@ func restoreBackupKeys(c *base.Call) error {
 	return showOpenedBackup(c, f)
 }
 
-// awaitApprovals leads back to the open backup, which shows what each key waits for. The page of each request can repeat the form.
+// awaitApprovals leads back to the opened backup, which shows what each key waits for. It saves the form for each request for approval, so
+// that the page of that request can send the form again.
 func awaitApprovals(c *base.Call, why error) error {
 	open, err := c.Member.Restores.Opened(c.Actor, c.Param("id"))
 	if err != nil {
 		return why
 	}
 
-	kept := map[string]bool{"": true}
+	kept := map[string]bool{"": true} // the requests whose form is saved; "" skips keys without a request
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
 			if !kept[k.Approval] {

@@ -9,20 +9,23 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 )
 
-// A codeInput is the field of an existing code. Where the HSM names a user or a key in it, that has a field of its own.
+// A codeInput is the input for an existing authentication code. On some HSMs, a code consists of the name of a user or key and a password. The
+// form then has a field for each, and Form.FullCode joins them.
 type codeInput struct {
-	Named string // hsm.Maker.Named
+	Named string // the kind of name, a key of hsm.CodeNames; empty if the code has none
 	Name  Input
 	Code  Input
 }
 
 const (
 	NamePrefix  = "name-"  // prefix of the field for the name, followed by the name of the code's field
-	namedPrefix = "named-" // likewise, and says how the two belong together
+	namedPrefix = "named-" // likewise for the hidden field that has codeInput.Named
 )
 
+// newCodeInput builds a codeInput for a template. The options are those of newInput. Where a page asks for several codes, they may begin with
+// "of" and the label of a slot, which is then added to the labels of the fields.
 func newCodeInput(named string, f *Form, formName, field, label string, options ...any) (c codeInput, err error) {
-	of := "" // which slot, where a page asks for several codes: the first option
+	of := "" // the suffix of the labels that names the slot
 	if len(options) > 1 && options[0] == "of" {
 		label = fmt.Sprint(label, " of ", options[1])
 		of = fmt.Sprint(" for ", options[1])

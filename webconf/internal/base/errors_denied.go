@@ -6,8 +6,9 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// nameMissingRole names the missing role in a refusal from within a handler, since the slot of a form is known only after it is read. The
-// refusal itself comes from applying the command, which also records it.
+// nameMissingRole replaces a handler's "denied" error with one that names the role that the user lacks. The route's guard cannot do that for a
+// slot that is named in the form, because the form is read later. The original refusal comes from applying the command, which also records it
+// in the audit log.
 func (c *Call) nameMissingRole(err error) error {
 	if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != fsm.Denied || c.Form == nil {
 		return err

@@ -77,6 +77,7 @@ func (c *Call) ChooseNodes(form string, offer func(node string) NodeOffer) NodeC
 	}
 
 	choice := NewNodeChoice(c.Glance(), form, offer)
+	// The selection comes from the query or, if this very form was just posted, from its fields. given is false if neither has one.
 	selected, given := c.QueryParams()[OnField]
 	sent := c.Request().PostForm
 	choice.Page = sent.Get(OnPageField)
@@ -87,6 +88,7 @@ func (c *Call) ChooseNodes(form string, offer func(node string) NodeOffer) NodeC
 		selected = sent[OnField]
 		given = true
 	}
+	// A run without results means that the form was sent with no node selected.
 	if run, ok := c.ResumedRun(); ok && run.Form == form && len(run.Results) == 0 {
 		choice.Error = noneSelected
 	}

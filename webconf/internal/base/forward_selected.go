@@ -13,6 +13,10 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// Some forms let the user select the nodes on which they act. The node of the login sends such a form to one selected node after the other,
+// and collects the answers. One such submission, with its results, is a "run" (forward.Run). Runs are kept in memory, for the page of results
+// and to fill in the form again.
+
 // againParam names the run whose values and errors a form shows.
 const againParam = "again"
 
@@ -25,10 +29,11 @@ func (r Route) run(c *Call) error {
 	sent := c.Request().PostForm
 	here := c.Member.Name()
 	nodes := slices.Compact(slices.Sorted(slices.Values(sent[OnField])))
+	// The form is an ordinary one for this node if it offered no selection, or if only this node is selected.
 	if (len(nodes) == 0 && !sent.Has(OnFormField)) || slices.Equal(nodes, []string{here}) {
 		return r.handleReviewed(c)
 	}
-	if c.Via != nil { // otherwise that node could make a form on its page act on other nodes
+	if c.Via != nil { // otherwise a page of another node, which may be compromised, could act on further nodes
 		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
 	}
 
@@ -47,12 +52,16 @@ func (r Route) run(c *Call) error {
 
 	run := r.selection.newRun(c)
 	c.Review.Nodes = nodes
+	// This node's own turn uses a copy of the call, which collects the response instead of writing it to the browser.
 	local := *c
 
 	local.Answer = &forward.Answer{}
-	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot") // a new slot sets the code
+	// A form that sends an existing authentication code stops early, so that a wrong code does not use up an attempt on every token. In the
+	// form for a new slot, "code" is the code to set, and is not tried.
+	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot")
 	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
-		defer func() { c.Review.Wanted = c.Review.Wanted && a.Redirect == "" }() // the first node that acts has reviewed for all
+		// A redirect means that the node has acted. Its review has covered all selected nodes, so the remaining nodes need none.
+		defer func() { c.Review.Wanted = c.Review.Wanted && a.Redirect == "" }()
 		c.ExtendDeadline(UploadTime)
 		if node != here {
 			return c.sendForm(node)
@@ -74,16 +83,16 @@ func (r Route) run(c *Call) error {
 	}
 
 	switch {
-	case len(wrong) > 0 && local.Answer.Page != nil:
+	case len(wrong) > 0 && local.Answer.Page != nil: // the form was rejected, and this node's handler has built its page
 		local.Collected.Form.setErrors(wrong)
 		return c.ShowWithStatus(local.Answer.Status, local.Collected)
-	case len(wrong) > 0 && run.Page != "":
+	case len(wrong) > 0 && run.Page != "": // the form was rejected, and its page must be loaded again
 		run.Form = cmp.Or(form, run.Form)
 		run.Errors = wrong
 		return c.SeeOther(FormAgain(c.Console.Runs.Add(run), nodes))
 	case len(nodes) == 0:
 		return httperr.Invalid("select at least one node")
-	case !slices.ContainsFunc(run.Results, func(r forward.Result) bool { return r.Outcome != forward.Done }):
+	case !slices.ContainsFunc(run.Results, func(r forward.Result) bool { return r.Outcome != forward.Done }): // it has succeeded on all nodes
 		for _, r := range run.Results {
 			for _, warning := range r.Warnings {
 				c.Warn(r.Node + ": " + warning)
@@ -95,6 +104,7 @@ func (r Route) run(c *Call) error {
 	return c.SeeOther("/results/" + c.Console.Runs.Add(run).ID)
 }
 
+// newRun returns a run for the form of this request, without results. It keeps only the fields that the route declares as not secret.
 func (kind selectableForm) newRun(c *Call) forward.Run {
 	sent := c.Request().PostForm
 	run := forward.Run{Account: c.Actor.Name, Form: sent.Get(OnFormField), Values: url.Values{}, OfSlot: c.Param("label")+sent.Get("label") != "",

@@ -14,14 +14,15 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
+// The receiving end of a forwarded request. A user who is logged in on one node can use the pages of another under /on/NODE/. Such a request
+// passes the same guard and handler as a browser's, but its response is collected in a forward.Answer, which the node of the login shows.
+
 // RouteOf returns the route of the console for an escaped path, or the zero route.
 func (s *Console) RouteOf(method, path string) Route {
 	ec := s.forwarded.NewContext(nil, nil)
 	s.forwarded.Router().Find(method, path, ec)
 	return s.Routes[method+" "+ec.Path()]
 }
-
-// A forwarded request passes the same guard and handler as a browser's, and its response is collected in an Answer.
 
 // ServeForwarded lets other nodes forward requests to those of the routes that are forwardable.
 func (s *Console) ServeForwarded(routes []Route) {
@@ -96,6 +97,7 @@ func (c *Call) collect(status int, p Page) error {
 	return nil
 }
 
+// collectError stores an error as the answer, in the words that an error page would use.
 func (c *Call) collectError(err error) {
 	if errors.Is(err, errMustChange) {
 		err = httperr.New(http.StatusForbidden, api.Denied, "%w", err)
@@ -106,7 +108,8 @@ func (c *Call) collectError(err error) {
 	c.collectCause(err)
 }
 
-// collectCause records what an error means for the form's result and for its other nodes.
+// collectCause records two facts about an error: whether a token has refused a code, so that the form is not sent to further nodes, and
+// whether the action may have taken effect nevertheless.
 func (c *Call) collectCause(err error) {
 	if err == nil {
 		return

@@ -12,8 +12,8 @@ import (
 // A Frame holds the data of the layout around every page.
 type Frame struct {
 	Node    string
-	Via     string // the node of the login, if that is another: the page must not offer forms that are not forwardable
-	On      string // the other node whose page this is
+	Via     string // in a forwarded request: the node of the login; the page must then offer only forwardable forms
+	On      string // on the node of the login: the other node whose page is shown under /on/NODE/
 	Cluster string
 	Account string // empty before a login
 	Theme   string // "light", "dark" or "" for the system setting
@@ -27,7 +27,7 @@ type Frame struct {
 	HeaderCounts
 
 	zone    *time.Location                    // in which times are shown; nil: UTC
-	Permits func(fsm.Permission, string) bool // nil: nothing
+	Permits func(fsm.Permission, string) bool // checks a permission for a slot; nil permits nothing
 	state   *fsm.State                        // nil before a login
 }
 
@@ -75,13 +75,14 @@ func (c *Call) Frame(p Page) Frame {
 	return f
 }
 
-// AddClusterData adds the parts of the frame that require permission to view the cluster.
+// AddClusterData adds the parts of the frame that require permission to view the cluster. counterpart is the path of the same page on other
+// nodes, or empty; see Call.counterpart.
 func (f *Frame) AddClusterData(v *situation.Situation, p Page, counterpart string) {
 	alerts := v.Alerts()
 	f.state = v.State
 	f.Menu = Menu
 	f.HeaderCounts = HeaderCountsOf(v, alerts, fsm.Actor{Kind: fsm.ByAccount, Name: f.Account})
-	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // they list it
+	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // these pages list the alert themselves
 		f.Stale = nil
 	}
 	f.Nodes = nodeLinks(v, v.NodeMarks(alerts), f.On, counterpart)

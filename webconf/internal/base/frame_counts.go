@@ -12,9 +12,9 @@ import (
 // HeaderCounts holds the counts in the header of every page.
 type HeaderCounts struct {
 	Alerts    int
-	AlertTone string // of the worst
-	Decisions int    // that wait for the user
-	Comparing bool   // there may be more of both
+	AlertTone string // the severity of the worst alert
+	Decisions int    // approvals and other decisions that wait for the user
+	Comparing bool   // the comparison of keys is still running, so both counts may be too low
 
 	// Stale says why the data of all pages may be outdated. It is the only alert that pages repeat.
 	Stale *situation.Problem

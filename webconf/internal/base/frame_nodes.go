@@ -21,7 +21,8 @@ type nodeLink struct {
 	Here bool // the page is that node's
 }
 
-// nodeLinks lead to the page at path on each node or, without one, to the pages about the nodes. on is as in frame.
+// nodeLinks returns a link for each node: to its version of the page at path or, if path is empty or the node cannot show it, to the page
+// about that node. on is Frame.On.
 func nodeLinks(v *situation.Situation, marks map[string]words.Mark, on, path string) []nodeLink {
 	var list []nodeLink
 	for _, name := range v.Names() {
@@ -34,7 +35,8 @@ func nodeLinks(v *situation.Situation, marks map[string]words.Mark, on, path str
 	return list
 }
 
-// otherWebConfs returns the own addresses of some nodes besides one, for when that one is lost. Nodes that are online come first.
+// otherWebConfs returns links to the consoles of a few nodes other than besides, so that the user can continue there if that node fails. Nodes
+// that are online come first.
 func otherWebConfs(v *situation.Situation, besides string) (list []Crumb) {
 	const most = 5
 	names := v.Names()
@@ -47,7 +49,8 @@ func otherWebConfs(v *situation.Situation, besides string) (list []Crumb) {
 	return list
 }
 
-// canShow reports whether a node has the subject of the page at path: a slot's token, which most pages need active, or a key on it.
+// canShow reports whether a node can show the page at path. Pages below /slots/LABEL/ need the slot to be active on that node, except the page
+// of the token, which only needs a token. Pages below /coverage/LABEL/FINGERPRINT also need the key. Any node can show other pages.
 func canShow(s *fsm.State, node, path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) < 4 || (parts[1] != "slots" && parts[1] != "coverage") {
@@ -75,7 +78,8 @@ func (c *Call) counterpart(p Page) string {
 		return ""
 	case r.Path == "/hsm/new-module": // its query names a library of one node
 		return "/hsm/modules"
-	case !strings.Contains(r.Path, ":id") && !strings.Contains(r.Path, ":digest") && !strings.Contains(r.Path, ":module"): // these exist on one node
+	// The same path works on each node, unless it has one of these parameters, which name things that exist on one node only.
+	case !strings.Contains(r.Path, ":id") && !strings.Contains(r.Path, ":digest") && !strings.Contains(r.Path, ":module"):
 		return path
 	case c.Console.RouteOf(http.MethodGet, p.Nav).Forwards():
 		return p.Nav

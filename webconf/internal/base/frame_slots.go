@@ -31,6 +31,7 @@ func (f Frame) PackageFile(p coverage.PackageView) string {
 		return ""
 	case p.Here:
 		return path
+	// The file is on the node that created the package. It is offered if people carry it, and a receiver still waits for it.
 	case !p.Mine && !p.Auto && slices.ContainsFunc(p.On, func(o coverage.PackageOn) bool { return o.State == coverage.PackageWaiting }):
 		return paths.On(p.Source, path)
 	}

@@ -15,14 +15,17 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// classified lists what pages take from the parts of a node. TestResponseFields in internal/access reads it, and checks each text field.
+// An isolated slot is hidden from users whose roles do not include it. This file keeps such slots out of forms and pages.
+
+// classified lists the result types that pages get from the packages of node. TestResponseFields in internal/access reads this list, and
+// checks that each text field of these types is classified, so that the filter knows whether it can name a slot.
 type classified interface {
 	[]acts.Job | []backup.LeftOut | fsm.App | []fsm.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
 		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
 }
 
-// Shown returns a result of a part of the node without the slots that are hidden from the user. Every page is filtered when it is
-// rendered; a handler calls this earlier if it counts, pages or words the result.
+// Shown returns v without the slots that are hidden from the user. Every page is filtered when it is rendered, so a handler needs Shown only
+// if it counts v, splits it into pages, or puts it into words before that.
 func Shown[T classified](c *Call, v T) T { return access.Shown(httpserve.Hidden(c), v) }
 
 // checkForm refuses a form that names a hidden slot.

@@ -15,7 +15,10 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 )
 
-// Any form with consequences is answered with their review. Confirming that sends the form again.
+// A review lists the consequences of an action, such as who gains access or which programs stop. A form with consequences is stopped before it
+// changes anything, kept in memory (see review_pending.go), and answered with its review. When the user confirms, the kept form is handled
+// again, together with the digest of the review that the user saw. A "loss" is a consequence that the cluster itself refuses, unless the
+// request accepts it by its ID.
 
 // Kinds of consequences that the page of a form can show itself: those of a loss, or all.
 var (
@@ -67,6 +70,8 @@ func (c *Call) resumeReviewed() error {
 
 // handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
 func (r Route) handleReviewed(c *Call) error {
+	// Only forms of logged-in users on a member of a cluster are reviewed. A form whose own page shows all kinds of consequences needs no
+	// review.
 	if c.Review.Wanted && c.Member != nil && c.Actor.Kind != "" && r.ReadsForm() && !slices.Equal(r.confirmed, AllKinds) {
 		gate := review.Gate{Node: c.Member.Name(), Others: c.Review.Nodes, Peers: c.Member.Peers, Log: c.Member, Confirmed: r.confirmed, Seen: c.Review.Seen}
 		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
@@ -84,8 +89,8 @@ func needsReview(err error) bool {
 type ReviewView struct {
 	review.Review
 	ID, Path, Back string
-	Again          bool     // the user has confirmed other consequences
-	Nodes          []string // that the form selects
+	Again          bool     // the user has confirmed an earlier review, but the consequences have changed since
+	Nodes          []string // the nodes that the form selects
 	Results        string   // the page that says what other selected nodes have done
 }
 
@@ -95,7 +100,8 @@ func (v ReviewView) Harms() bool { return v.Asks(review.Access) }
 // Page returns the review as a page.
 func (v ReviewView) Page() Page {
 	title := "Review the consequences"
-	if action := PolicyWord(v.Action); action != words.ActWord(v.Action) { // those words say that it has happened
+	// The audit log's wording says that the action has happened, so the title names the action only if it has another wording.
+	if action := PolicyWord(v.Action); action != words.ActWord(v.Action) {
 		title = "Review: " + action
 	}
 	return Page{Name: "review", Title: title, Guide: "reviews", Data: v}
@@ -107,7 +113,8 @@ func (c *Call) askReview(err error) error {
 	if !stopped {
 		r = review.Review{Loss: fsm.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
 	}
-	if len(c.Review.Nodes) > 0 { // the node with the whole form asks
+	// The form is for selected nodes. Return the review in the answer, so that the node of the login asks once for all of them.
+	if len(c.Review.Nodes) > 0 {
 		c.Answer.Status = http.StatusConflict
 		c.Answer.Review = &r
 		return nil
@@ -115,7 +122,8 @@ func (c *Call) askReview(err error) error {
 	return c.showReview(ReviewView{Review: r, Back: c.backFromReview()})
 }
 
-// backFromReview returns the nearest page above a form's address. If that is the form itself, it shows what was entered.
+// backFromReview returns the address to which "Cancel" leads: the nearest page at or above the form's address. If that is the page of the form
+// itself, the address fills the form in again with what was entered.
 func (c *Call) backFromReview() string {
 	sent := c.Request().URL.EscapedPath()
 	back := sent
@@ -128,9 +136,10 @@ func (c *Call) backFromReview() string {
 	return FormAgain(c.Console.Runs.Add(forward.Run{Account: c.Actor.Name, Page: back, Form: c.Form.Name, Values: c.Form.Values}), []string{c.Member.Name()})
 }
 
-// askReviewOn asks about the review that has stopped a run at a result. The form then goes only to the nodes from there on.
+// askReviewOn shows the review that has stopped a form for selected nodes. at is the index of the result that has the review.
 func (c *Call) askReviewOn(run forward.Run, at int) error {
 	v := ReviewView{Review: *run.Results[at].Review, Nodes: c.Review.Nodes}
+	// An earlier node has acted already, which has cleared Wanted. Keep the results so far, and confirm the form only for the remaining nodes.
 	if !c.Review.Wanted && at > 0 {
 		v.Nodes = v.Nodes[at:]
 		run.Results = run.Results[:at]
@@ -142,10 +151,11 @@ func (c *Call) askReviewOn(run forward.Run, at int) error {
 	return c.showReview(v)
 }
 
+// showReview keeps the form of this request as the user's pending form, and shows the review.
 func (c *Call) showReview(v ReviewView) error {
 	r := c.Request()
 	digest := v.Digest
-	if v.Action == "" { // only the loss is new
+	if v.Action == "" { // only a loss is to be accepted, so the review that the user has confirmed still counts
 		digest = c.Review.Seen
 	}
 	v.Path = r.URL.RequestURI()

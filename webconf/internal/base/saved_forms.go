@@ -9,12 +9,12 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// An approved act on an HSM is run by its requester, once, exactly as requested. The form is therefore kept in memory, so that this
-// takes one click. Forms with codes are not kept: the requester fills them in again.
+// An action on an HSM that needs approval does not run when it is approved: its requester must send the same request again. The form is
+// therefore kept in memory, so that this takes one click. Forms with codes are not kept, and the requester fills them in again.
 
 // A SavedForm is a form without secrets that its sender can repeat once it is approved.
 type SavedForm struct {
-	Path   string // that it was sent to
+	Path   string // the address that the form was sent to
 	Fields []Given
 }
 

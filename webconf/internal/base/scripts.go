@@ -9,10 +9,10 @@ import (
 // ConsoleScript adds live updates, copy buttons and "select all".
 const ConsoleScript = "console.js"
 
-// Content security policies. policy allows no script at all; ScriptPolicy is for the pages that talk to an authenticator or read a key
-// file, and CallPolicy for those with ConsoleScript. No page with a script has a field for a code or an account's password.
-// Content security policies: without scripts, with scripts, and with scripts that may call this node.
 const (
+	// NoScriptPolicy is the content security policy of a page without scripts. ScriptPolicy is for the pages that talk to an authenticator or
+	// read a key file, and CallPolicy for those whose scripts call this node. No page with a script has a field for a code or an account's
+	// password.
 	NoScriptPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; font-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 	ScriptPolicy   = NoScriptPolicy + "; script-src 'self'"
 	CallPolicy     = ScriptPolicy + "; connect-src 'self'"
@@ -29,12 +29,13 @@ func PolicyOf(scripts []string) string {
 	return NoScriptPolicy
 }
 
-// chooseScripts gives a page its own script, and ConsoleScript unless it takes a secret. That is read from the rendered page, so a new
-// form cannot forget to declare it.
+// chooseScripts gives a page its own script, and adds ConsoleScript unless the page has a field for a secret. Such fields are found in the
+// rendered HTML, so a new form cannot forget to declare them.
 func (f *RenderedPage) chooseScripts() {
 	if f.Script != "" {
 		f.Scripts = []string{f.Script}
 	}
+	// ConsoleScript is only for logged-in users. Of the pages with a script of their own, only that for uploads gets it too.
 	if f.Account == "" || f.takesSecret() || (f.Script != "" && f.Script != UploadScript) {
 		return
 	}

@@ -18,8 +18,8 @@ import (
 // Views are the templates of all pages, in one set. A copy of the layout and the parts for each page would take 19 MiB.
 type Views struct {
 	set   *template.Template
-	Pages []string
-	Parse func() error  // fills set and pages, once
+	Pages []string      // the names of the templates that are pages
+	Parse func() error  // fills set and Pages, once
 	cores chan struct{} // limits rendering to one page per core, so that Raft does not queue behind 200 pages
 }
 
@@ -126,7 +126,9 @@ func (v *Views) RenderBlocks(p Page) (RenderedPage, error) {
 		}
 
 		var b strings.Builder
-		if drawn == &f.Content && p.Via != "" { // the layout is that of the other node
+		// The layout has the notice on the comparison of keys. A forwarded page gets the layout of another node, so its content includes the
+		// notice.
+		if drawn == &f.Content && p.Via != "" {
 			if err := v.set.ExecuteTemplate(&b, "compared", p); err != nil {
 				return f, err
 			}

@@ -27,13 +27,15 @@ const (
 
 // A Prompt is the part of a form in which the user presents a card.
 type Prompt struct {
-	Asked  *card.Asked // nil: the PIN is changed
-	NewPIN bool
+	Asked  *card.Asked // the request that the card answers; nil if only its PIN is changed
+	NewPIN bool        // the form also asks for a new PIN
 	Button string
 	Path   string                  // of its page
 	Back   string                  // where "Cancel" leads
 	read   func(point []byte) bool // reports whether a card has answered already; may be nil
 
+	// HasReader says that the user can use a reader of this node. AtDesk says that the page shows the request as text instead, which the
+	// holder answers with "keyferry card answer" on another machine.
 	HasReader, AtDesk bool
 	Trouble           string // why the readers cannot be read
 	Cards             []Card
@@ -82,6 +84,7 @@ func hasReader(c *base.Call) bool { return c.Member.Readers.Enabled() && c.Via =
 // Complete completes a prompt with the cards that are in the readers now.
 func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 	p.HasReader = hasReader(c)
+	// Show the request as text if there is no reader, if the user has asked for that, or if the form came with a pasted answer.
 	if p.AtDesk = !p.HasReader || c.QueryParam("at") == "desk" || (f.Of(cardForm) != nil && f.HasSecret("answer")); p.AtDesk {
 		return &p
 	}
@@ -101,7 +104,9 @@ func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 	}
 
 	before := f.Value("inserted")
-	for _, in := range cards { // of several, or after a swap, none is preselected: a PIN for the wrong one would use up a try
+	// The card that was chosen before stays selected. Otherwise a card is preselected only if it is the only usable one and no other was
+	// chosen, because a PIN for the wrong card would use up a try.
+	for _, in := range cards {
 		value := hex.EncodeToString(in.ID)
 		p.Cards = append(p.Cards, Card{in, value, in.Refusal == nil && ((usable == 1 && before == "") || before == value)})
 	}
@@ -180,7 +185,8 @@ func answerField(f *base.Form) string {
 	return ""
 }
 
-// Handle handles a form with a prompt: take gets the answer and responds, and show renders the form again.
+// Handle handles a form with a prompt. asked returns the open request, or an error once it has ended. take receives the card's answer, and
+// writes the response. show renders the form again after an error.
 func Handle(c *base.Call, asked func() (card.Asked, error), show func(*base.Call, *base.Form) error, take func(answer []byte) error) error {
 	return AnswerWith(c, ReadForm(c), asked, show, take)
 }

@@ -5,7 +5,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// This file has the steps in which a custodian's card answers: registration, consent to a spare, hand-over and activation.
+// The address of the page on which a custodian's card answers a request: registration, consent to a spare card, hand-over or activation.
+// Package slotpages serves that page.
 
 // RequestsPath is followed by the ID of a request for a card.
 const RequestsPath = "/cards/requests/"

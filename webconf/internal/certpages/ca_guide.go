@@ -18,7 +18,8 @@ type CAGuide struct {
 	Links  []base.Crumb
 }
 
-// guideCA returns the next step for a key. cas are the keys that can sign on this node.
+// guideCA returns the next step for the key of st. cas are the keys that can sign on this node. Whether a key is a root or an issuing CA is
+// derived from the preset that its slot matches.
 func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 	s := c.Member.State()
 	rootSlots := slotpages.SlotsFor(s, presets.OfflineRoot)
@@ -27,10 +28,12 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 	roots := slices.DeleteFunc(slices.Clone(cas), func(ca issuing.CA) bool { return ca.Revoked || !slices.Contains(rootSlots, ca.Slot) })
 	issuer := slices.IndexFunc(roots, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey })
 	switch {
+	// The key is a finished root, and there is no slot for an issuing CA yet.
 	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && len(online) == 0 && c.May(fsm.MayManageSlots, ""):
 		g.Text = "An issuing CA signs every day, so that this root can stay closed."
 		g.Links = []base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
-	case !slices.Contains(online, st.Slot):
+	case !slices.Contains(online, st.Slot): // the remaining steps are for issuing CAs only
+	// The key is for a CA, and has neither a certificate nor a request: propose the root as its signer, if exactly one can sign here.
 	case len(st.Chain) == 0 && st.Request == nil && st.Next.Use == issuing.ForCA:
 		g.Signer = byOthers
 		if len(roots) == 1 {
@@ -39,6 +42,7 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 			g.Text = "A root can sign here only while its slot is active on this node."
 			g.Links = []base.Crumb{{Text: "Show slots", Path: "/slots"}}
 		}
+	// A root has certified the key, and is still active in a slot that people open: remind the user to close it.
 	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != fsm.Generated:
 		label := roots[issuer].Slot
 		g.Text = "Slot " + label + " is still active. Deactivate it once the root is on all its nodes and in a backup."

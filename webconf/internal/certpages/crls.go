@@ -28,12 +28,12 @@ const crlRoute = "/coverage/:label/:fingerprint/crl"
 // A CRLView is the data of the page of a CA's revocation list.
 type CRLView struct {
 	issuing.CRLStatus
-	Path     string // of the page
-	Signer   string // the page on a node where the key can sign; empty if there is none
-	WhoOpens string
+	Path     string           // of the page
+	Signer   string           // the page on a node where the key can sign; empty if there is none
+	WhoOpens string           // who must activate the slot before the key can sign; empty if it can sign now
 	URL      string           // of the public list on this node
 	Revoked  *issuing.Revoked // of the CA's own certificate
-	TooLong  bool             // see fsm.CRL
+	TooLong  bool             // the current list is valid for longer than the settings allow
 	Values   *base.Form       // of the settings
 	Issued   listing.List[issuing.Issued]
 }

@@ -16,10 +16,10 @@ type RevokeView struct {
 	issuing.CRLStatus
 	Path     string
 	Reasons  []base.Choice
-	Target   *issuing.Issued // that the address names; its form is the review
+	Target   *issuing.Issued // the recorded certificate whose serial number was given; the form then serves as its review
 	Review   *issuing.Review // of a file; nil until the form is complete
 	Signs    bool            // this node can sign the next list at once
-	WhoOpens string
+	WhoOpens string          // as in CRLView
 }
 
 func revokePage(c *base.Call) error {
@@ -28,7 +28,9 @@ func revokePage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(fsm.MayView, slot) { // another program has signed it for a key here
+	// The certificate is not among those that Keyferry has recorded, so another program has signed it. If it belongs to a key of this cluster
+	// that the user may see, fill in its text.
+	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(fsm.MayView, slot) {
 		if st, err := c.Member.Issuing.Status(c.Request().Context(), slot, c.QueryParam("key")); err == nil && len(st.Chain) > 0 {
 			f.Values.Set("text", st.Chain[0].PEM)
 		}

@@ -10,15 +10,15 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// ConfirmView shows what an import changes, and repeats it with the user's consent.
+// ConfirmView shows what a change of a key's certificate would do, with a form that repeats the request with the user's consent.
 type ConfirmView struct {
 	*issuing.Unconfirmed
 	Back     string // the key's certificate page
-	Action   string // below it
+	Action   string // the last segment of the form's path, below Back
 	Button   string
-	Name     string // of the field that says which certificate it is
+	Name     string // the hidden field that identifies the new certificate; Value is its content
 	Value    string
-	Replaces string
+	Replaces string // the SHA-256 of the current certificate, or issuing.NoCertificate
 }
 
 // Purpose returns the display name of one of fsm.HeldKinds.
@@ -81,7 +81,8 @@ func confirmCertificateLoss(c *base.Call) error {
 	return c.Done(paths.Key(slot, fp), "The loss of the certificate is confirmed.")
 }
 
-// storedWithKey returns the sentence that follows a new certificate in a slot. Where Keyferry keeps it, the page says so instead.
+// storedWithKey returns a sentence that says that the new certificate is on the token. It is empty for a slot whose certificates Keyferry
+// keeps itself, because the next page says that.
 func storedWithKey(c *base.Call, slot string) string {
 	if keypages.KeepsCertificatesOf(c, slot) {
 		return ""

@@ -117,6 +117,7 @@ func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
 	}
+	// Propose a request if another CA has signed the current certificate, or if the first certificate was already requested.
 	if (len(st.Chain) > 0 && !st.SelfSigned) || (len(st.Chain) == 0 && st.Request != nil) {
 		f.Values.Set("signer", byOthers)
 	}
@@ -130,7 +131,9 @@ func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 func certifyRequestOf(c *base.Call, f *base.Form) issuing.Order {
 	o := issuing.Order{Wanted: contentOf(f), Replaces: f.Text("replaces"), Serial: f.Text("serial"),
 		Planned: f.Text("planned"), SelfSigned: f.Text("signer") == bySelf}
-	for _, ca := range slices.Concat(c.Member.Issuing.CAs(keypages.OpenSlots(c.Glance())...), usableCAs(c)) { // the last one counts; others are refused with a reason
+	// Find the signer's slot. The last match counts, so a slot in which the user may sign is preferred. A key that the user may not use is
+	// passed on too, so that the refusal gives the reason.
+	for _, ca := range slices.Concat(c.Member.Issuing.CAs(keypages.OpenSlots(c.Glance())...), usableCAs(c)) {
 		if ca.Fingerprint == f.Text("signer") {
 			o.IssuerSlot = ca.Slot
 			o.IssuerKey = ca.Fingerprint
@@ -193,7 +196,7 @@ func certifyKey(c *base.Call) error {
 			return err
 		}
 		said := "The certificate was created." + storedWithKey(c, slot)
-		if o.Planned == "" { // the user has not seen them in a preview
+		if o.Planned == "" { // there was no preview, so the user has not seen the warnings and notes
 			said = withRemarks(c, said, plan.Warnings, plan.Notes)
 		}
 		return c.Done(paths.Certificate(slot, fp), said)
@@ -249,8 +252,8 @@ func fileName(label string) string {
 
 type previewView struct {
 	issuing.Plan
-	Fields     []base.Given // of the form that it shows the result of
-	Sign, Back string       // where they go to sign it, and to change them
+	Fields     []base.Given // the fields of the previewed form, which the page sends again
+	Sign, Back string       // where the fields are posted to sign the certificate, and to return to the form
 }
 
 // Changes returns the parts in which a renewal differs.
@@ -274,7 +277,7 @@ func certificateCrumbs(st issuing.Status) []base.Crumb {
 		{Text: "Certificate", Path: paths.Certificate(st.Slot, st.Fingerprint)}}
 }
 
-// A splitDetail is the detail of an act, with the parts of the certificate that it signs.
+// A splitDetail is the detail text of an audit entry or a request for approval, split into the parts of the certificate and the rest.
 type splitDetail struct {
 	About string
 	Parts []issuing.Part

@@ -98,7 +98,8 @@ func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificat
 
 	if k := c.Keyless; k != nil {
 		for node, why := range k.Reasons {
-			if !strings.HasPrefix(why, node) { // names stay as they are
+			// Do not capitalize a reason that begins with the name of the node.
+			if !strings.HasPrefix(why, node) {
 				k.Reasons[node] = words.Sentence(why)
 			}
 		}

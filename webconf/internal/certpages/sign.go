@@ -53,14 +53,16 @@ func readSignForm(c *base.Call) (*base.Form, issuing.Asked, error) {
 	return f, asked, nil
 }
 
+// signingOf returns what the form asks the CA to sign. An empty field normally removes an extension, but not if the form had proposed no value
+// for that field: the user has then decided nothing.
 func signingOf(f *base.Form, asked issuing.Asked) issuing.Signing {
 	w := contentOf(f)
 	copies := f.Text("copy_extensions") != ""
-	if copies { // the form does not propose these, so an empty field is no decision
+	if copies { // the form proposes no policies and URLs
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool {
 			return f.Text(field) == "" && (field == "policies" || strings.HasSuffix(field, "_urls"))
 		})
-	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // nor did it propose a host
+	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // the form has proposed no host
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "alternative_names" })
 	}
 	return issuing.Signing{Request: []byte(f.Text("request")), Copy: copies, Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.Text("planned")}

@@ -33,7 +33,7 @@ type caRow struct {
 func newCATree(s *situation.Situation, certificates []keylist.Certificate) (t caTree) {
 	all := keylist.Authorities(s, certificates)
 	t.More = max(0, len(all)-base.CoverageRows)
-	invalid := map[*keylist.Authority]words.Mark{}
+	invalid := map[*keylist.Authority]words.Mark{} // the mark that each CA passes on to the CAs below it
 	for _, a := range all[:len(all)-t.More] {
 		row := caRow{certificateRow: newCertificateRow(s, a.Certificate), Depth: min(a.Depth, deepestCA), Root: a.SelfIssued(), Issuer: a.Issuer,
 			Above: invalid[a.Issuer], CRLPath: paths.CRL(a.Slot, a.Brief.Key)}

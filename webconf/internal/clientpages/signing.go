@@ -22,24 +22,26 @@ type clientKeys interface {
 	Warnings(fsm.SigningClient) []string
 }
 
+// A clientView is a signing client as pages show it. A signing client is a program on another machine that uses the keys of one slot, over
+// HTTPS or with Keyferry's PKCS#11 module. A client for "replicas" is one whose credential many copies of the program share.
 type clientView struct {
 	signing.Standing
-	Sum       fsm.Signed    // of all nodes
+	Sum       fsm.Signed    // its signatures on all nodes
 	For       []string      // what the keys are for, in words
-	Named     []signing.Key // one that the slot does not have has only a label
+	Named     []signing.Key // the keys that it names; one that the slot does not have has only a label
 	May       []string      // its rights, in words
 	Warnings  []string      // about its keys
 	Blocked   []string      // about its rights
 	Expired   bool
-	CodeWorks bool
+	CodeWorks bool   // its enrollment code can still be used
 	Overlap   bool   // the previous credential of replicas still works
 	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
 	Usage     *UsageView
 
 	Offline    []string            // nodes
-	Closed     situation.SomeNodes // that are online, and on which its slot is not active
-	SlotActive bool                // on some node
+	Closed     situation.SomeNodes // the nodes that are online, and on which its slot is not active
+	SlotActive bool                // its slot is active on some node
 }
 
 // NewClientView returns a signing client with its keys and its state.
@@ -84,7 +86,7 @@ func keysNamed(keys []signing.Key, name string) (named []signing.Key) {
 	return named
 }
 
-// Followed returns the labels and IDs by which the client names keys.
+// Followed returns the labels and IDs by which the client names keys. Unlike a fingerprint, such a name stands for whichever keys have it.
 func (v clientView) Followed() (names []string) {
 	for _, name := range v.Keys {
 		if !slices.ContainsFunc(v.Named, func(k signing.Key) bool { return k.Fingerprint == name }) {
@@ -131,7 +133,7 @@ func (v clientView) Mark() words.Mark {
 		return warn("Cannot use a key")
 	case len(v.Blocked) > 0:
 		return warn("Some actions blocked")
-	case len(v.Closed) > 0 && v.PKCS11: // the nodes pass on HTTPS requests
+	case len(v.Closed) > 0 && v.PKCS11: // an HTTPS client is not affected, because nodes pass its requests on
 		return warn("Slot closed on " + v.Closed.String())
 	case v.PKCS11:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}

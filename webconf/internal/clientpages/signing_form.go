@@ -27,7 +27,7 @@ type clientFormView struct {
 	Kinds  []base.Choice
 	Rights []rightChoice
 	More   bool     // keys can be typed, because a slot has more than are offered
-	Keeps  []string // the purposes of a client with named keys, in words, if they are not simply those of its keys
+	Keeps  []string // the client's purposes in words, if hasOwnPurposes is true for it
 }
 
 type rightChoice struct {
@@ -140,7 +140,8 @@ func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys 
 	return p
 }
 
-// hasOwnPurposes reports whether a client names keys, and has other purposes than those. Saving it must not change them unnoticed.
+// hasOwnPurposes reports whether a client names keys, and its allowed purposes differ from the purposes of those keys. Saving the form must
+// not change such purposes unnoticed.
 func hasOwnPurposes(c fsm.SigningClient, keys []signing.Key) bool {
 	var purposes []string
 	for _, k := range keys {
@@ -213,7 +214,7 @@ func readClient(f *base.Form) signing.NewClient {
 		if len(n.Keys) == 0 {
 			f.Fail("slot", "Select at least one key, or choose all keys for some purposes.")
 		}
-	default: // released forms do not ask
+	default: // the form of an earlier release has no field "which"
 		if len(n.Uses)+len(n.Keys) == 0 {
 			f.Fail("which", "Select keys, or the purposes for which all keys of the slot may be used.")
 		}
@@ -222,7 +223,7 @@ func readClient(f *base.Form) signing.NewClient {
 	n.Replicas = f.Text("kind") == ByReplicas
 	n.PKCS11 = n.Replicas || f.Text("kind") == ByModule
 	n.Rights = slices.Clone(f.Values["rights"])
-	if f.Text("kind") == ByHTTPS { // the form hides the others, which may still be selected
+	if f.Text("kind") == ByHTTPS { // the form hides the rights that need the module, but they may still be ticked
 		n.Rights = slices.DeleteFunc(n.Rights, fsm.NeedsModule)
 	}
 	if slices.Contains(n.Rights, fsm.RightCreate) || slices.Contains(n.Rights, fsm.RightSingleCopies) {
@@ -301,6 +302,8 @@ func changeSigningClient(c *base.Call) error {
 
 	show := func(c *base.Call, f *base.Form) error { return showClientForm(c, &client, f) }
 	n := readClient(f)
+	// Without named keys, a client may use all keys with its purposes. Removing the last key must not widen its access unless the form says
+	// so.
 	if f.OK() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.Text("which")+f.Text("all_keys") == "" {
 		f.Fail("which", "Choose whether the client may use all keys with these purposes. To end its access, revoke it.")
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// The sending end of a forwarded request. The node of the login passes a request for /on/NODE/PATH to that node, and shows the answer in its
+// own layout. The other node may be compromised, so its HTML and its links go through a forward.Confinement first.
+
 // relay answers /on/NODE/PATH with that node's response to PATH.
 func relay(c *base.Call) error {
 	req := c.Request()
@@ -29,9 +32,10 @@ func relay(c *base.Call) error {
 	there.RawQuery = req.URL.RawQuery
 	r := c.Console.RouteOf(req.Method, path)
 	switch {
+	// This node shows the page itself if it is the one that is named, or if the page is not forwardable.
 	case req.Method == http.MethodGet && (node == c.Member.Name() || !r.Forwards()):
 		return c.SeeOther(base.LocalPath(there.RequestURI()))
-	case node == c.Member.Name():
+	case node == c.Member.Name(): // status 307 makes the browser send the form again
 		return c.Redirect(http.StatusTemporaryRedirect, base.LocalPath(there.RequestURI()))
 	}
 
@@ -120,7 +124,8 @@ func sanitizePage(c *base.Call, from *forward.Page, confine forward.Confinement)
 		p.Live = from.Live
 		p.Refresh = max(0, from.Refresh)
 	}
-	if from.Script == base.ImportKeyScript { // it works only within the page; the others call this node, or an authenticator
+	// This is the only script that another node may ask for, because it works within the page. The others call this node or an authenticator.
+	if from.Script == base.ImportKeyScript {
 		p.Script = base.ImportKeyScript
 	}
 

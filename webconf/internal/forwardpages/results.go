@@ -24,8 +24,8 @@ type ResultsView struct {
 	Done      int
 	Unchanged int
 	Asked     bool   // some requests wait for approval, or have it
-	Approved  string // the form, with the nodes whose requests are approved
-	Again     string // the form, with the other remaining nodes
+	Approved  string // the address of the form, with the nodes selected whose requests are approved
+	Again     string // the address of the form, with the nodes selected on which it can be tried again
 	Next      string // where the action leads
 	Single    bool   // it is about one page or form under /on/NODE/
 }
@@ -54,6 +54,7 @@ func resultsPage(c *base.Call) error {
 	path, _, _ := strings.Cut(run.Page, "?")
 	for _, r := range run.Results {
 		row := NewResultRow(c.Glance(), r, cmp.Or(run.Page, "/"))
+		// Drop a link to the form on another node if the form's page is not forwardable.
 		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.Console.RouteOf(http.MethodGet, path).Forwards() {
 			row.Link = base.Crumb{} // only this node shows that form
 		}
@@ -107,7 +108,7 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 		return true
 	case a.State == fsm.ApprovalWaiting && a.Stalled == "":
 		return true
-	case a.State == fsm.ApprovalUsed: // when the action begins, so it may still have failed
+	case a.State == fsm.ApprovalUsed: // an approval is used up when the action begins, so the action may still have failed
 		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}
 		row.Lines = []string{"The audit log shows the outcome."}
 	default:

@@ -18,12 +18,17 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// An absent key is one that the cluster remembers although it is gone, or about to go: it was destroyed on request, was removed from its last
+// token, or has vanished, which means that its last copy disappeared without anybody's decision. Users restore such a key from a backup, or
+// "confirm its loss": they declare that a vanished key is no longer needed, which ends its alert.
+
 // absentKey returns the key that the address names, if it has vanished, was removed, or a node has destroyed it.
 func absentKey(c *base.Call) (restore.AbsentKey, bool) {
 	slot, fp := c.KeyInPath()
 	s := c.Member.State()
 	h, absent := s.AbsentKey(slot, fp)
-	_, unlisted := coverage.HeldIn(s, slot, fp)
+	_, unlisted := coverage.HeldIn(s, slot, fp) // nil if some node still lists the key
+	// A key with an order to destroy it keeps its ordinary page while a node lists it and no node has carried out the order.
 	if d, _ := s.Destruction(slot, fp); !absent || (d.Untouched() && unlisted == nil) {
 		return restore.AbsentKey{}, false
 	}
@@ -49,7 +54,7 @@ func restoreAbsentKey(c *base.Call) error {
 	case k.Stored == "":
 		f.Fail("", "%s", words.Sentence(k.Problem))
 		return ShowKey(c, f)
-	case k.Destruction != nil && f.Text("destroyed") == "": // the page was from before the order
+	case k.Destruction != nil && f.Text("destroyed") == "": // the form was shown before somebody ordered the destruction
 		f.Fail("", "The key %s. Select Restore again if you want it back.", k.Why)
 		return ShowKey(c, f)
 	}
@@ -88,7 +93,7 @@ func restoreAbsentKey(c *base.Call) error {
 	return c.SeeOther(paths.Job(jobs[0].ID))
 }
 
-// confirmKeyLoss wants the name typed, because the key's last backup may then be deleted.
+// confirmKeyLoss records that an absent key is no longer needed. The user must type its name, because its last backup may then be deleted.
 func confirmKeyLoss(c *base.Call) error {
 	k, absent := absentKey(c)
 	if !absent {

@@ -11,7 +11,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// Users either accept that keys which cannot be copied stay where they are, or replace them.
+// Keys that cannot be copied are reported as missing on other nodes and in backups. To "accept" such a key is to record, with a reason, that
+// it stays where it is, which ends those reports. The alternative is to replace the key.
 
 func acceptKey(c *base.Call, d coverage.KeyDetails) error {
 	f := c.ReadForm("accept")

@@ -30,6 +30,7 @@ func newKeyPage(c *base.Call) error {
 	return showNewKey(c, base.NewForm("key", map[string]string{"certificate": "yes", "slot": c.QueryParam("slot")}))
 }
 
+// showNewKey shows the form that creates a key. The form for all slots offers the key types of all their HSMs together.
 func showNewKey(c *base.Call, f *base.Form) error {
 	var all issuing.Offer
 	return showKeyForm(c, "new-key", f, func(slot string) error {
@@ -62,6 +63,7 @@ func copyableType(types []issuing.KeyType) string {
 func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
 	v.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return keyKinds(slot, fsm.NewKeyUse, f.Value("use")) })
+	// Propose the default type, or caKeyType for a CA. In the form of one slot, prefer a copyable type to one that has a warning.
 	proposed := issuing.DefaultType
 	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == fsm.UseCA }) &&
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
@@ -127,7 +129,7 @@ func createKey(c *base.Call) error {
 	c.ExtendDeadline(base.CreateTime)
 	n := issuing.NewKey{Type: f.Text("type"), Label: f.Text("label"), ID: f.Text("id"), Kind: f.Text("use"),
 		Decrypt: f.Text("decrypt") != "", Uncertified: f.Text("certificate") == "", Escrow: f.Text("escrow") != ""}
-	if issuing.IsSecret(n.Type) { // the form says so; its purpose has a default that is for key pairs
+	if issuing.IsSecret(n.Type) { // purposes are only for key pairs, as the form says, but the form always sends one
 		n.Kind = ""
 	}
 
@@ -187,7 +189,8 @@ func newKeyField(err error, d issuing.OnDevice) string {
 	return "label"
 }
 
-// awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing.
+// awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing. It waits only for
+// nodes on which the slot is active and that take part in its synchronization.
 func awaitCopies(c *base.Call, slot, fingerprint string) {
 	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *fsm.State) bool {
 		for node, seat := range s.Slots[slot].Seats {

@@ -16,13 +16,14 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A KeyForm holds the common data of the forms that create and import a key. They belong to one slot, or offer all slots.
+// A KeyForm holds the common data of the forms that create and import a key. Each form exists twice: below the address of one slot, and at an
+// address of its own, where it offers all slots.
 type KeyForm struct {
-	Slot, Node string   // Slot is that of the address, if it has one
-	Slots      []string // that take the key on this node
+	Slot, Node string   // Slot is the slot in the address, or empty in the form for all slots; Node is this node
+	Slots      []string // the slots in which this node can store the key
 	Others     []OtherSlot
 	Kinds      []base.Choice // what the key can be for
-	Escrow     bool          // it can be kept in escrow, too
+	Escrow     bool          // the form offers to keep the key in escrow, too
 }
 
 // An OtherSlot cannot take the key on this node.
@@ -47,10 +48,13 @@ func ActiveOn(s *situation.Situation, slot string, nodes []string) string {
 	return ""
 }
 
-// showKeyForm shows the form with a name. prepare asks the token of each slot of this node for what the form needs.
+// showKeyForm shows the form that creates or imports a key, or redirects to a node on which the chosen slot is active. name is the last
+// segment of the form's path. prepare is called for each slot that is active on this node, and fetches what the form needs from its token.
+// draw builds the page.
 func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot string) error, draw func(KeyForm) base.Page) error {
 	s := c.Glance()
 	k := KeyForm{Slot: c.Param("label"), Node: s.Node, Escrow: s.State.Escrow.ActiveMaster() != "" && s.State.Slots[c.Param("label")].Domain.ID == ""}
+	// elsewhere returns another node on which a slot is active. It returns "" if the slot is active here, or nowhere.
 	elsewhere := func(slot string) string {
 		node := ActiveOn(s, slot, coverage.TakesPart(s.State.Slots[slot]))
 		if !slices.Contains(OpenSlots(s), slot) {
@@ -70,11 +74,12 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 		return c.Show(draw(k))
 	}
 
-	if slot := f.Value("slot"); c.Request().Method == http.MethodGet && elsewhere(slot) != "" { // or the form would propose another slot
+	// The query proposes a slot that is active only on another node. Go there, or this form would propose a different slot.
+	if slot := f.Value("slot"); c.Request().Method == http.MethodGet && elsewhere(slot) != "" {
 		return c.SeeOther(paths.On(elsewhere(slot), paths.Slot(slot)+"/"+name))
 	}
 
-	var own []string
+	var own []string // the slots for which prepare has returned errOwnForm
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		switch node := elsewhere(slot); {
 		case !c.May(fsm.MayManageKeys, slot):
@@ -95,6 +100,7 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 
 	for _, slot := range own {
 		path := paths.Slot(slot) + "/" + name
+		// Go straight to the slot's own form if the user has asked for this slot, or if no other slot can take the key.
 		if c.Request().Method == http.MethodGet && (slot == f.Value("slot") || (len(own) == 1 && len(k.Slots) == 0)) {
 			return c.SeeOther(path)
 		}
@@ -112,7 +118,7 @@ func slotOfKey(c *base.Call, f *base.Form) string {
 	return slot
 }
 
-// kinds returns the choices that any of the slots has.
+// kinds merges the purposes that of returns for each slot of the form. At most one of them stays selected.
 func (k KeyForm) kinds(s *fsm.State, of func(fsm.Slot) []base.Choice) (list []base.Choice) {
 	for _, slot := range k.Slots {
 		for _, c := range of(s.Slots[slot]) {
@@ -123,6 +129,7 @@ func (k KeyForm) kinds(s *fsm.State, of func(fsm.Slot) []base.Choice) (list []ba
 	return list
 }
 
+// addChoice appends c unless the list has a choice with its value.
 func addChoice(list []base.Choice, c base.Choice) []base.Choice {
 	if slices.ContainsFunc(list, func(other base.Choice) bool { return other.Value == c.Value }) {
 		return list

@@ -15,15 +15,21 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// An importKeyView is the page that imports a private key. Its script wraps the key for the HSM, so the server never sees the plaintext.
+// The import of a private key from a file. The file stays in the browser: the page's script (assets/static/importkey.js) reads it, and wraps
+// the key for the transport key of the chosen slot. That is a public key whose private half is in the slot's token on this node, so the daemon
+// never sees the plaintext. A key's "kind" is its purpose: CA, OCSP or other.
+
+// An importKeyView is the data of the page that imports a private key.
 type importKeyView struct {
 	KeyForm
-	Transports      map[string]string // by slot: the key for which it is wrapped, base64
-	Fields          []string          // that the script fills in
-	MaxCertificates int               // bytes of PEM
+	Transports      map[string]string // the transport key of each slot, in base64
+	Fields          []string          // keyFileFields, for the hidden inputs
+	MaxCertificates int               // the limit for the certificates of the file, in bytes of PEM
 }
 
-// keyFileFields are filled in by the script. The page is never shown with them again.
+// keyFileFields are the hidden fields that the script fills in from the file. The first three are the wrapped key (see hsm.Carried), "public"
+// is its public key, "certificates" has the file's certificates in PEM, and "others" counts the objects that are neither key nor certificate.
+// They are read as secrets, so that a form that is shown again after an error does not contain them.
 var keyFileFields = []string{"ephemeral", "package_key", "blob", "public", "certificates", "others"}
 
 func importKeyPage(c *base.Call) error {
@@ -56,6 +62,7 @@ func importKinds(slot fsm.Slot, chosen string) []base.Choice {
 	if len(kinds) == 0 {
 		return nil
 	}
+	// If nothing is chosen, keyKinds selects the first purpose. Undo that, because the choice that is inserted before it is the default here.
 	kinds[0].Chosen = kinds[0].Value == chosen
 	return slices.Insert(kinds, 0, base.Choice{Value: "", Words: "As in its certificate, or else " + base.PurposeWords[kinds[0].Value], Chosen: chosen == ""})
 }
@@ -68,6 +75,7 @@ func importKey(c *base.Call) error {
 	}
 
 	b := issuing.BroughtKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
+	// Decode the binary fields. Only "ephemeral" may be empty, because wrapping for an RSA transport key needs no ephemeral key.
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error
 		if *to, err = base64.StdEncoding.DecodeString(f.Secret(name)); err != nil || (len(*to) == 0 && name != "ephemeral") || len(*to) > hsm.MaxWrapped {
@@ -96,15 +104,17 @@ func importKey(c *base.Call) error {
 	return finishKeyImport(c, made, fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node), certificates, f.Secret("others"))
 }
 
-// uncertifiedKey finds the key if an earlier import stored it without its certificate, so that the same file can complete it.
+// uncertifiedKey reports whether an earlier import has stored this key but not its certificate, and returns the key. Importing the same file
+// again then adds only the certificates. The token must have the same public key under the same label, without a certificate. A request for
+// escrow does not qualify, because adding certificates would not put the key into escrow.
 func uncertifiedKey(c *base.Call, slot string, b issuing.BroughtKey) (issuing.Created, bool) {
 	s, err := c.Member.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
 	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint},
 		err == nil && s.Label == b.Label && len(s.Chain) == 0 && !b.Escrow
 }
 
-// finishKeyImport stores the certificates of a key, and says what is left in the file. others is the number of objects that are neither key
-// nor certificate; a program that sends the form without it may have left anything behind.
+// finishKeyImport stores the certificates of a key, and tells the user what in the file was not imported. others is the form field of that
+// name. If it is empty, as when a program sends the form, the rest of the file is unknown, and the user is not advised to delete the file.
 func finishKeyImport(c *base.Call, key issuing.Created, note string, certificates keyCertificates, others string) error {
 	stored, left := certificates.store(c, key)
 	awaitCopies(c, key.Slot, key.Fingerprint)

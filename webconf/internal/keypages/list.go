@@ -24,7 +24,7 @@ type KeyRequest struct {
 	Filter situation.KeyFilter
 	Sort   string
 	List   listing.Request
-	form   *base.Form // that accepts keys; nil unless it was sent
+	form   *base.Form // the form that accepts keys (see accept.go); nil unless it was sent
 	May    func(fsm.Permission, string) bool
 }
 
@@ -70,7 +70,8 @@ func showKeyList(c *base.Call, list func(*situation.Situation, KeyRequest) base.
 	return c.Show(list(c.Look(), r))
 }
 
-// SortedListing is Call.Listing with a default order, and with links that have only the given filter: the request may have a PIN in a URI.
+// SortedListing is like base.Call.Listing, with a default order. Its links are built from filter instead of the request's query, because a
+// search text in the query may be a PKCS#11 URI with a PIN.
 func SortedListing(c *base.Call, path string, filter url.Values, order string) (listing.Request, error) {
 	filter.Set("sort", cmp.Or(c.QueryParam("sort"), order))
 	filter.Set("page", c.QueryParam("page"))

@@ -16,13 +16,16 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// A package is a file that carries keys of a slot from this node's HSM to the HSMs of other nodes, its receivers. Its plan lists the keys that
+// those nodes lack.
+
 // NewPackageForm selects the receivers and keys of a package.
 type NewPackageForm struct {
 	Slot      string
-	Text      string // which keys of the plan are shown: as in coverage
+	Text      string // the search text that filters the keys of the plan
 	Plan      *coverage.Plan
-	Keys      []plannedRow // of the plan, those that match, as far as a page shows them
-	Matches   int
+	Keys      []plannedRow   // the first PlannedRows keys that match Text
+	Matches   int            // the number of all keys that match Text
 	Auto      bool           // keys of the slot are synchronized automatically
 	Problem   string         // why there is no plan
 	Stuck     int            // keys of the plan that cannot be copied
@@ -33,7 +36,7 @@ type NewPackageForm struct {
 // A plannedRow is a key that can be chosen, or the reason why it cannot.
 type plannedRow struct {
 	coverage.PlannedKey
-	Stays string
+	Stays string // why the key cannot be copied; empty if it can
 }
 
 // All reports whether all matching keys are shown, so that the checkboxes are the whole selection.

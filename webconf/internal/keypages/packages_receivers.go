@@ -23,8 +23,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A package for all its receivers makes the requests that a person would make on each: upload, preview and import. So each receiver
-// verifies the file and authorizes the person itself.
+// A user can upload a package once, and import it on all the nodes that it is for, its receivers. This node then sends each receiver the
+// requests that the user would make there: upload, preview and import. So each receiver verifies the file and authorizes the user itself.
 
 // previewParam asks another node to add a receiverPreview to the page of a package.
 const previewParam = "preview"
@@ -55,7 +55,8 @@ func uploadTo(c *base.Call, node string, s coverage.Staged) (forward.Answer, err
 		return forward.Answer{}, acts.Refuse("%s cannot read the stored file: upload it again", c.Member.Name())
 	}
 	defer file.Close()
-	var frame bytes.Buffer // writing to it cannot fail
+	// The file is streamed between the opening and the closing part of the multipart body, which frame holds. Writing to frame cannot fail.
+	var frame bytes.Buffer
 	form := multipart.NewWriter(&frame)
 	_, _ = form.CreateFormFile("package", s.Name())
 	head := int64(frame.Len())

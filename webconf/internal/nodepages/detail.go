@@ -23,10 +23,10 @@ type nodeView struct {
 	Reported time.Time // when the node last reported its modules; zero: never
 	Modules  []nodeModule
 	Apps     []nodeApp
-	Base     string                 // before the paths of the pages that the node itself shows
+	Base     string                 // the prefix of the pages that the node itself shows: /on/NODE, or empty for this node
 	Alerts   []alertpages.AlertView // the reasons for its mark
 	Alone    bool                   // it is the only node
-	Lacks    int                    // slots that other nodes have
+	Lacks    int                    // the number of slots that other nodes have and this one lacks
 
 	Fingerprint string // of its TLS certificate; known only for this node
 }
@@ -89,7 +89,7 @@ func NewNodeView(s *situation.Situation, name string, report hsms.Report, curren
 			m.Problem = ""
 		case h.Disabled:
 			m.Mark = words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
-		case !h.Up || slices.Contains(v.Seen.Health.Modules, h.Module): // which is more recent than the report
+		case !h.Up || slices.Contains(v.Seen.Health.Modules, h.Module): // the health check lists failed modules, and is more recent than the report
 			m.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not running"}
 		}
 		v.Modules = append(v.Modules, m)

@@ -17,12 +17,12 @@ import (
 
 // A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
 type nodeRemoval struct {
-	name  string // of its form, and in its path
+	name  string // the name of its form, and the segment of its path
 	title string
-	ask   string // for the name of the node
-	help  string // as base.Page.Guide
-	guide func(*situation.Situation, *nodeRemovalView)
-	act   func(c *base.Call, node string, giveUp bool) error
+	ask   string                                             // the message that asks the user to type the node's name
+	help  string                                             // as base.Page.Guide
+	guide func(*situation.Situation, *nodeRemovalView)       // fills in the texts and steps of the page
+	act   func(c *base.Call, node string, giveUp bool) error // removes the node; for giveUp, see nodeRemovalView.GiveUp
 }
 
 var (
@@ -68,11 +68,11 @@ type nodeRemovalView struct {
 
 	About   string
 	Instead *alternative // the other kind of removal
-	Still   string       // what may help before keys are lost that only the node has
-	Happens []string     // when the button is pressed
-	Button  string       // empty: not now, see Cannot
-	Cannot  string
-	GiveUp  bool // custodians share the code of one of its tokens, so the user must confirm that its keys are lost
+	Still   string       // advice on how to save the keys that only this node has
+	Happens []string     // what happens when the button is pressed
+	Button  string       // empty if the node cannot be removed now
+	Cannot  string       // the reason for that, if Steps do not give it
+	GiveUp  bool         // custodians share the code of one of its tokens, so the user must confirm that its keys are lost
 	Steps   []step
 }
 
@@ -161,14 +161,16 @@ func isReplacement(s *situation.Situation, name string) bool {
 
 // replacingSteps returns the steps of a replacement with their progress.
 func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
-	entered := v.Member && v.Answers && isReplacement(s, v.Node)
+	entered := v.Member && v.Answers && isReplacement(s, v.Node) // the new machine has joined
 	invited := false
 	for _, i := range s.State.Invites {
 		invited = invited || (!v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires))
 	}
 
-	var missing []string                     // slots that it still needs
-	for label, slot := range s.State.Slots { // for a failed node, the slots that it had; they are forgotten once it is removed
+	// missing lists the slots that the new machine needs. While the broken node is still a member, those are the slots that it has. Its
+	// removal deletes that record, so afterwards they are all slots of other nodes in which the name has no token.
+	var missing []string
+	for label, slot := range s.State.Slots {
 		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
 			missing = append(missing, label)
 		}

@@ -11,8 +11,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// What the forms for destinations and for recipients share.
-
 // A Kind is a kind of destination or recipient, which has its own form.
 type Kind struct{ Kind, Title, Text string }
 
@@ -71,7 +69,7 @@ func dropMisplacedSecrets(f *base.Form) {
 // secretInAddress matches a password before the host, and a query.
 var secretInAddress = regexp.MustCompile(`^(\w+://)?[^/@]*:([^/]|/[^/]).*@|\?`)
 
-// Target returns the name and version that a form of Dialog is about.
+// Target returns the name of the object that a form of Dialog saves, and the version that it must replace. That is zero for a new object.
 func Target(c *base.Call, f *base.Form) (name string, version *uint64, err error) {
 	version, err = f.Version("version")
 	if c.Param("name") == "" {

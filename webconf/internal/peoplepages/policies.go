@@ -69,6 +69,7 @@ func showPolicy(c *base.Call, f *base.Form) error {
 		d.Title = "Add policy for slot " + slot
 		d.Guide = "restrict-a-slot#give-a-slot-its-own-policies"
 		d.Hidden = []base.Given{{Name: "slot", Value: slot}}
+		// Drop the field for the role: the approvers of a slot's policy are always its crypto officers.
 		d.Fields = slices.Delete(d.Fields, 2, 3)
 		d.Text = []string{"It adds to the policies of the cluster. The slot’s own officers approve: the crypto officers whose role names the slot. " +
 			"Changing or removing the policy, or giving somebody that role, then needs their approval too."}
@@ -76,7 +77,7 @@ func showPolicy(c *base.Call, f *base.Form) error {
 
 	if p, set := s.Policy(slot, f.Text("act")); set {
 		d.Title = "Edit policy: " + policyTitle(p.Slot, p.Act)
-		d.Fields = d.Fields[1:]
+		d.Fields = d.Fields[1:] // the action of an existing policy cannot be changed
 		d.Hidden = append(d.Hidden, base.Given{Name: "act", Value: p.Act},
 			base.Given{Name: "version-" + p.Act, Value: cmp.Or(f.Value("version-"+p.Act), base.VersionText(p.Version))})
 	}

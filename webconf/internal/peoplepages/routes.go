@@ -19,7 +19,7 @@ func accountRoutes() []base.Route {
 		base.Get("/account", base.LoggedIn, accountPage),
 		base.Get("/account/password", base.LoggedIn, accountFormPage("password")),
 		base.Post("/account/password", base.LoggedIn, base.Throttled(changePassword)),
-		// What stays when the session is over is not for a temporary password, which two people know.
+		// These routes create credentials that outlast the session. They are closed to a temporary password, which two people know.
 		base.Get("/account/custodian", fsm.MayKeepAccount, accountFormPage("custodian")),
 		base.Get("/account/totp", fsm.MayKeepAccount, accountFormPage("totp")),
 		base.Get("/account/passkeys", fsm.MayKeepAccount, accountFormPage("passkeys")),

@@ -22,7 +22,7 @@ import (
 // A slotAction is a small page with a form about a slot.
 type slotAction struct {
 	title, template, Guide string
-	Offer                  func(situation.Token, situation.Tokens) base.NodeOffer // nil if it acts on the slot as a whole
+	Offer                  func(situation.Token, situation.Tokens) base.NodeOffer // how the form offers a node's token; nil if it acts on the whole slot
 }
 
 // SlotActions holds these pages, by the name of their form, which is also the end of their path.
@@ -50,10 +50,10 @@ type SlotActionView struct {
 	Nodes   base.NodeChoice
 	Targets situation.Tokens // that can be selected
 
-	Uses     *usesView
-	Test     slotTest        // of this node
-	Unsaved  []unsavedOn     // before it is deactivated
-	Leavings []slots.Leaving // of the selected nodes
+	Uses     *usesView       // for "uses"
+	Test     slotTest        // for "test": the last result on this node
+	Unsaved  []unsavedOn     // for "deactivate": the keys that have no current backup
+	Leavings []slots.Leaving // for "remove": what each selected node would lose
 }
 
 type unsavedOn struct {
@@ -147,7 +147,8 @@ func (v SlotActionView) selected() []string {
 	return names
 }
 
-// Named returns the kind of name that the code begins with, as far as this node knows: the HSMs of a slot are mostly alike.
+// Named returns the kind of name with which the slot's codes begin (a key of hsm.CodeNames), or "". This node knows that only for its own
+// token, but the HSMs of a slot are mostly alike.
 func (v SlotActionView) Named() string { return namedSlot(v.s, v.Label) }
 
 // MinCode returns the length of the shortest code that all targets accept.
@@ -175,7 +176,9 @@ func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
 	for _, name := range v.Apps {
 		app := v.s.State.Apps[name]
 		on := tokens.Where(func(t situation.Token) bool { return app.On(t.Node) })
+		// entered has the tokens that are not in generated mode afterwards.
 		entered := on.Where(func(t situation.Token) bool { return cmp.Or(mode, t.Mode) != fsm.Generated })
+		// An application loses its code if Keyferry delivers codes to it, but not those that people enter.
 		if len(entered) > 0 && cmp.Or(app.Delivery.Kind, fsm.DeliverNone) != fsm.DeliverNone && !app.Delivery.Manual {
 			c.Lose = append(c.Lose, name)
 		} else if len(on) > 0 {
@@ -193,7 +196,8 @@ func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
 	return c
 }
 
-// sameAs returns a node before t's that sees the same token. The code of that token must be changed only once.
+// sameAs returns an online node that sees the same token as t in the same mode, and whose name sorts before that of t's node, or "". Several
+// nodes can see one token of a network HSM, whose code must be changed only once.
 func sameAs(t situation.Token, all situation.Tokens) string {
 	for _, other := range all {
 		if other.Node < t.Node && other.Online && other.AuthMode() == t.AuthMode() && slices.Contains(t.Same.Items(), other.Node) {
@@ -208,8 +212,8 @@ func inMode(t situation.Token) string { return t.AuthMode() + " mode" }
 // A slotForm describes how a form about a slot is read and shown again.
 type slotForm struct {
 	name   string
-	secret []string
-	field  string                             // that errors are about; for "old", see codeErrorField
+	secret []string                           // the fields that are never shown again
+	field  string                             // the field that errors are shown at; for "old", see codeErrorField
 	show   func(*base.Call, *base.Form) error // nil: its page in SlotActions
 }
 
@@ -230,6 +234,7 @@ func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, 
 	switch {
 	case f.OK():
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots[label].Seats)), func(node string) bool { return node == c.Member.Name() })
+		// A person in a browser has changed this node alone, without selecting nodes. Say that the other nodes of the slot are unchanged.
 		if len(others) > 0 && c.Review.Wanted && len(c.Review.Nodes) == 0 && slices.Contains([]string{"mode", "code", "deactivate"}, s.name) {
 			done += " Nothing was changed on " + words.And(others) + "."
 		}

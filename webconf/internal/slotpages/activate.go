@@ -146,7 +146,7 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 	return a
 }
 
-// named is how the code of a slot begins, as far as this node knows: HSMs of one slot are mostly alike.
+// namedSlot is how the code of a slot begins, as far as this node knows: HSMs of one slot are mostly alike.
 func namedSlot(v *situation.Situation, label string) string {
 	for _, here := range v.Slots {
 		if here.Label == label {
@@ -174,7 +174,7 @@ func (r askedFor) Ticks() bool {
 	return r.Purpose == acts.ForReplacing || r.Purpose == acts.ForLeaving
 }
 
-// seat is what is known of a node's token. Of its own this node knows better than the cluster.
+// seatIn is what is known of a node's token. Of its own this node knows better than the cluster.
 func seatIn(v *situation.Situation, label, name string) fsm.Seat {
 	seat := v.State.Slots[label].Seats[name]
 	if name != v.Node {

@@ -19,7 +19,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// A node that has joined gets the slots of the others with one form. Each is created as by "Create slot", with its own checks and record.
+// A node that has joined the cluster gets the slots of the other nodes with one form. Each slot is created as by "Create slot", with its own
+// checks and its own audit entry.
 
 // An AddSlotsView is the data of the page that adds the cluster's slots to this node.
 type AddSlotsView struct {
@@ -43,7 +44,8 @@ func (o SlotOffer) Field() string { return hex.EncodeToString([]byte(o.Slot)) }
 // Manual reports whether the user chooses the authentication code.
 func (o SlotOffer) Manual() bool { return o.Mode == fsm.Manual }
 
-// newSlotOffer proposes the mode and module that the other nodes use. modules are those of this node.
+// newSlotOffer proposes the mode and module that the other nodes use. modules are those of this node, and back is what the cluster remembers
+// of a token that this node had in the slot.
 func newSlotOffer(s *situation.Situation, label string, modules []string, back slots.Return) SlotOffer {
 	slot := s.State.Slots[label]
 	o := SlotOffer{Slot: label, Mode: slots.UsualMode(slot.Seats, false), Module: moduleFor(slot, modules)}
@@ -86,7 +88,8 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	return o
 }
 
-// moduleFor returns the module for a new token in a slot, or "" if that is not obvious. The first module may be one in software.
+// moduleFor returns the module for a new token in a slot: this node's only module, or the only one that the slot uses on other nodes.
+// Otherwise it returns "". It does not fall back to the first module, which may be a software HSM.
 func moduleFor(slot fsm.Slot, modules []string) string {
 	if len(modules) > 1 {
 		modules = slices.DeleteFunc(slices.Clone(modules), func(name string) bool {

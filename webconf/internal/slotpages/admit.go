@@ -11,6 +11,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
+// Whoever has the authentication code of a token can use its keys. So a new token may have to wait, for example if people guard the slot's
+// code on other nodes: it gets no keys until a security officer "admits" it. Until then it is a slots.Guest.
+
 func admitSlot(c *base.Call) error {
 	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		name := f.Text("node")
@@ -38,7 +41,7 @@ func waitReason(g slots.Guest) string {
 	return fmt.Sprintf("%s created it, and %s; on %s, only people have the code.", words.ByWord(g.By), code, words.And(g.Guards))
 }
 
-// describeLostToken describes the guards of the lost token that a new one replaces after a restore.
+// describeLostToken describes the mode and security level of the lost token that a new one replaces after a restore.
 func describeLostToken(v fsm.Vacancy) string {
 	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, fsm.CodeFacts{Kept: v.Kept})))
 	if v.Level > fsm.LevelSoftware {

@@ -18,12 +18,15 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
 )
 
+// Smart cards that protect the keys in backups. A card is first registered for a holder, and later chosen as one of the cards that open
+// backups. A spare is a second card of the same holder: both count as one person.
+
 // A CardsView is the data of the list of smart cards.
 type CardsView struct {
 	backups.CardsView
 	Code       bool // there is a recovery code
 	Custodians []custody.Card
-	Needs      []change.Task // what other cards would need
+	Needs      []change.Task // what would have to be done after choosing other cards
 	Wrapped    bool          // backups have keys under a wrapping key
 }
 
@@ -61,7 +64,7 @@ func backupCardPath(r backups.CardRequest) string {
 	return base.CardsPath + "/requests/" + strings.ReplaceAll(r.Number, " ", "")
 }
 
-// Parameters of that page, with the ID of a registered card: the new one is its spare, or takes its place.
+// Query parameters of the page at backupCardPath. Each has the ID of a registered card: the new card becomes its spare, or replaces it.
 const spareOf, insteadOf = "spare", "lost"
 
 func backupCardRequest(c *base.Call) (card.Asked, error) {
@@ -103,7 +106,7 @@ func addCard(c *base.Call) error {
 			return err
 		}
 		check, err := c.Member.Backups.AddSpare(ctx, c.Actor, answer, old, c.QueryParam(spareOf) == "")
-		if err != nil || old.Share == 0 {
+		if err != nil || old.Share == 0 { // a card without a share opens no backup, so there is no change to finish
 			return cardRegistered(c, check, err)
 		}
 		return c.Done(base.ChangeCodePath, "The card "+check+" is registered, and opens new backups.")

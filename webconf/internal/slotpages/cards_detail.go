@@ -20,7 +20,7 @@ import (
 type cardView struct {
 	custody.Card
 	Path string
-	Own  bool
+	Own  bool // the card is registered for the user's account
 }
 
 func findCard(c *base.Call) (custody.Card, error) {
@@ -127,6 +127,8 @@ func removeCardDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 		d.Text = append(d.Text, "The card also opens the keys in backups until a security officer replaces it there.")
 	}
 
+	// Find the slots that could no longer be activated without this card: the custodian can give the share now, has it on no other card, and
+	// the slot has no more usable shares than its threshold.
 	var locked []string
 	for _, share := range s.SharesOn(k.Point) {
 		if s.Holds(share.Slot, k.Custodian, share.Split) == nil && len(s.CardsOf(share.Share)) == 1 && s.Live(share.Slot, share.Split) <= share.Split.Threshold {
@@ -171,6 +173,7 @@ func replaceDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	return d, forBackups(k)
 }
 
+// forBackups returns an error unless the card is registered for backups.
 func forBackups(k custody.Card) error {
 	if k.Holder == "" {
 		return acts.Refuse("the card %s is not registered for backups", k.Check)

@@ -102,6 +102,7 @@ func answerCardRequest(c *base.Call) error {
 func handOver(c *base.Call, a card.Asked) error {
 	ctx := c.Request().Context()
 	f := cardprompt.ReadForm(c)
+	// The PIN is changed in this request only if the card is in a reader of this node, and the hand-over needs no approval.
 	changes := !f.HasSecret("answer") && !c.Member.Custody.Cards.NeedsApproval(c.Actor, a)
 	if changes {
 		checkNewPIN(f)

@@ -18,36 +18,40 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
+// One form creates a slot on this node or on selected nodes. The slot's token is new, or an existing one that is "taken over" (the form then
+// has its serial number), or one that "returns": it was removed from the slot, and the cluster remembers its settings (slots.Return). If the
+// label is that of an existing slot, the form adds a token to that slot.
+
 // A SlotFormView is the data of the form that creates a slot.
 type SlotFormView struct {
 	Nodes   base.NodeChoice
 	Modules []base.Choice       // empty if there is nothing to choose
 	Serial  string              // of an existing token
 	Module  string              // the module of that token
-	Guards  situation.SomeNodes // on which people have the code of a slot with this label
-	Shared  bool                // custodians share its code on one of them
-	Travels string              // how its keys are synchronized, if the slot exists already
-	Return  slots.Return        // what is reinstated on this node
+	Guards  situation.SomeNodes // the nodes on which people, not the node, have the code of the slot with this label
+	Shared  bool                // custodians share the code on one of those nodes
+	Travels string              // how the slot's keys are synchronized, in words; empty for a new slot
+	Return  slots.Return        // the remembered settings of a returning token
 	Covered bool                // automatic synchronization needs approval
-	Lost    []fsm.Vacancy       // tokens whose places are free after a restore
+	Lost    []fsm.Vacancy       // the tokens that the slot lost in a restore, and that new ones replace
 
-	For    presets.Preset // zero if none is chosen
-	Notes  []string       // on its proposal
+	For    presets.Preset // what the slot is for; zero if nothing is chosen
+	Notes  []string       // notes on the settings that the preset proposes
 	Uses   []base.Choice  // empty if the form does not set the purposes
 	Unused []base.Crumb   // tokens that can be taken over
-	Sent   bool           // the form shows what was entered, whatever a slot with that label has
+	Sent   bool           // the form was sent before, and shows what was entered even if the slot exists
 
 	NoCode    bool   // the cluster has no recovery code
 	HasDomain bool   // the slot has a key domain
 	NoDomain  string // why it cannot get one here
-	Hardware  bool   // the module has passed the test for one, and is not software
+	Hardware  bool   // the module has passed the test for key domains, and is not software
 
 	// Of a token that is taken over.
 	Apps  []string // that use the slot here
 	GoTo  []string // nodes to which its keys would go at once
 	Seen  int      // keys that it shows without a login; it may have more
 	Fixed bool     // only the HSM's own tools can change its code
-	Named string   // hsm.Maker.Named
+	Named string   // the kind of name with which its code begins; see hsm.CodeNames
 	Form  string   // what codes of this HSM look like, where that is special
 }
 
@@ -58,10 +62,10 @@ func newSlotPage(c *base.Call) error {
 			f.Values.Set(field, value)
 		}
 	}
-	if run, ok := c.ResumedRun(); ok { // what the form asks depends on them
+	if run, ok := c.ResumedRun(); ok { // the values sent earlier decide which fields the form has
 		maps.Copy(f.Values, run.Values)
 	}
-	if c.Member.Slots.KeepsCode(f.Text("label"), f.Text("serial")) { // no user knows that code
+	if c.Member.Slots.KeepsCode(f.Text("label"), f.Text("serial")) { // only the node knows the token's code, so the form must not ask for it
 		f.Values.Del("serial")
 	}
 	return showNewSlot(c, f)
@@ -74,7 +78,7 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Serial: f.Text("serial")}
 	var nodes base.NodeChoice
-	if n.Serial == "" && c.QueryParam("serial") == "" && !actsHere(c) { // a token that exists is on one node
+	if n.Serial == "" && c.QueryParam("serial") == "" && !actsHere(c) { // an existing token is on one node, so no others are offered
 		nodes = c.ChooseNodes("slot", func(node string) base.NodeOffer { return OfferNewSlot(s, n.Label, node) })
 	} else if len(s.State.Nodes) > 1 {
 		title += " on " + s.Node
@@ -112,7 +116,7 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 		v.Seen = c.Member.Slots.Shown(ctx, v.Module, v.Serial)
 		v.Fixed = c.Member.Slots.FixedCodes(ctx, v.Module)
 		v.Form = c.Member.Slots.CodeForm(ctx, v.Module)
-		if v.Named = c.Member.Slots.Named(v.Module); v.Named != "" { // its fields say it
+		if v.Named = c.Member.Slots.Named(v.Module); v.Named != "" { // the separate fields for name and password explain the form of the code
 			v.Form = ""
 		}
 	}
@@ -140,6 +144,8 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
 		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
 
+	// The mode is proposed as for this node. But if one of the lost tokens needed people to activate it, it is proposed as for that token's
+	// node, so that the proposal does not weaken it.
 	proposer := s.Node
 	for _, name := range s.Names() {
 		lost, vacant := slot.Vacancy(name)
@@ -147,7 +153,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 			continue
 		}
 		v.Lost = append(v.Lost, lost)
-		if lost.Guarded() { // the proposal must not weaken any of them
+		if lost.Guarded() {
 			proposer = name
 		}
 		if name == s.Node {
@@ -157,7 +163,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 
 	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
 	usual := slots.UsualSync(s.State, label)
-	if taken || back.KeepsCode {
+	if taken || back.KeepsCode { // the token may have keys already, which are not copied unless the user chooses that
 		usual = fsm.ByHand
 		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
@@ -266,7 +272,8 @@ func newSlot(c *base.Call) error {
 		ReplaceCode: f.Text("replace_code") != "", OpenAlone: f.Text("open_alone") != "", SendKeys: f.Text("send_keys") != ""}
 
 	switch back := c.Member.Slots.Return(c.Request().Context(), n); {
-	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
+	// A removed slot returns with its own synchronization. The form offered a choice only because it did not know the label yet.
+	case back.Sync != nil:
 		n.Sync = ""
 	case n.Serial == "" && !back.KeepsCode:
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
@@ -309,7 +316,8 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 
 	slot := c.Member.State().Slots[n.Label]
 	onAll := len(c.Review.Nodes) == len(c.Member.State().Nodes)
-	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !slot.Domain.HasSpare() { // no node is left to join in time
+	// The slot was created on all nodes at once, so no node is left to join its new key domain. The next step is then the spare code.
+	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !slot.Domain.HasSpare() {
 		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
 	} else if domain := slots.InDomain(c.Member.State(), n.Label, c.Member.Name(), time.Now()); domain != "" {
 		note += " " + domain

@@ -71,7 +71,8 @@ func (v slotData) Protection(node string) string {
 // AppsOn returns the applications that use the slot on a node.
 func (v slotData) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
 
-// RotationDue returns when a node next replaces its code automatically, or zero if that is not planned.
+// RotationDue returns when a node next replaces its code automatically, or zero if that is not planned. It is not planned for a token that
+// other nodes see too, nor while the checklist of a restore is open.
 func (v slotData) RotationDue(t situation.Token) time.Time {
 	if len(t.Same.Items()) > 0 || v.s.State.Unfinished() {
 		return time.Time{}
@@ -79,7 +80,7 @@ func (v slotData) RotationDue(t situation.Token) time.Time {
 	return slots.RotationDue(v.Slot, fsm.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
 }
 
-// Custodians returns the newest split of its code, or nil.
+// Custodians returns the newest split of the slot's code into shares for custodians, or nil.
 func (v slotData) Custodians() *fsm.Split {
 	if p, ok := v.Slot.Newest(); ok {
 		return &p
@@ -100,7 +101,7 @@ type slotView struct {
 	Nodes    listing.List[slotNode]
 	SomeKeys []coverage.KeyName
 	Waiting  int           // keys that wait for a person
-	Guests   []slots.Guest // tokens that wait to take part
+	Guests   []slots.Guest // tokens that wait for admission; see admit.go
 	Tasks    []issuing.Task
 	Programs clientpages.ProgramTable
 	Access   explain.Answer

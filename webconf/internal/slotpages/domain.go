@@ -13,10 +13,14 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// A key domain keeps the private keys of a slot inside its HSMs: they are wrapped only for a domain key that the tokens share. The recovery
+// code or the smart cards for backups open that key, and so does an optional "spare code" of this one domain. A "ceremony" is a step that
+// changes the domain, such as creating or joining it. To "relock" is to wrap the domain key for a new recovery code or new cards.
+
 type domainView struct {
 	domains.View
 	s    *situation.Situation
-	Step string // of the form; empty if this node has none
+	Step string // the ceremony whose form is shown; empty if there is none
 	Path string
 
 	NewSpare string // a spare code to write down
@@ -64,7 +68,8 @@ func (v domainView) Confirms() bool {
 	return v.Step == domains.Create || v.Step == domains.Replace || v.Step == domains.RemoveSpare
 }
 
-// Offers reports whether the page offers a step: it is possible, and no other form is shown.
+// Offers reports whether the page offers a step. The step must be possible, and no other form may be shown. Beside the form for joining, steps
+// that do not change the token are still offered.
 func (v domainView) Offers(step string) bool {
 	_, possible := v.Needs[step]
 	return possible && (v.Step == "" || (v.Step == domains.Join && !domains.ChangesToken(step)))
@@ -100,7 +105,9 @@ func showDomain(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	if d.Opens { // also without a token here: a new code is shown only on the node of the login
+	// The current recovery code opens the domain, so its spare code can be changed. That is offered also if this node has no token in the
+	// slot, because a new code is shown only on the node of the login.
+	if d.Opens {
 		d.Needs[domains.AddSpare] = domains.Needs{Code: true}
 		if d.Spare != nil {
 			d.Needs[domains.RemoveSpare] = domains.Needs{Code: true}

@@ -29,7 +29,7 @@ func (v slotData) LevelNodes() []base.Choice {
 // ThroughSoftware returns the nodes whose backups of the slot pass through software despite its level.
 func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
 
-// SlotsThroughSoftware returns the slots that have such a node.
+// SlotsThroughSoftware returns the slots whose backups pass through software on some node, despite the security level of its token.
 func SlotsThroughSoftware(s *fsm.State) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
+// The mode of a token says who has its authentication code: only the node (generated), only people (manual), people and the node, which stores
+// it (slots.Kept), or several custodians, who each have a share (shared).
+
 func offerMode(t situation.Token, all situation.Tokens) base.NodeOffer {
 	if t.Mode == fsm.Shared {
 		return base.NodeOffer{Cannot: "needs the custodians"}
@@ -35,6 +38,8 @@ func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 	var possible []int
 	for i, mode := range []string{fsm.Generated, fsm.Manual, slots.Kept} {
 		c := modeChoice{Mode: mode, Checked: f.Value("mode") == mode, Off: true}
+		// A mode can be chosen if at least one token can switch to it. Otherwise its note is the first obstacle other than currentMode, if
+		// any.
 		for _, t := range v.Targets {
 			why := obstacleTo(mode, t)
 			if c.Off = why != ""; !c.Off {
@@ -108,7 +113,8 @@ func setMode(c *base.Call) error {
 				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.Member.Name())
 			}
 			f.Twice("new", "again", "new code")
-			if (situation.Token{View: here}).StoredCodeWorks() { // that code is for another node, and would count as a wrong attempt here
+			// This node uses its stored code. The entered one is meant for another selected node, and would count as a wrong attempt here.
+			if (situation.Token{View: here}).StoredCodeWorks() {
 				old = nil
 			}
 		}

@@ -42,8 +42,8 @@ func removeSlot(c *base.Call) error {
 // A removedSlot is a row in the list of removed slots and tokens that the cluster remembers.
 type removedSlot struct {
 	slots.Removed
-	Guards []string     // of the slot, if that was removed
-	Again  []base.Crumb // for each node that can take its token back, the form
+	Guards []string     // the purposes, accounts and synchronization of the slot, if the whole slot was removed
+	Again  []base.Crumb // links to the forms with which nodes take their tokens back
 }
 
 // RemovedSlots returns the rows of the list of removed slots.
@@ -56,7 +56,9 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 		for _, t := range r.Tokens {
 			_, member := s.State.Nodes[t.Node]
 			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
-			hasCode := t.KeepsCode || t.Mode == fsm.Manual || (t.Mode == fsm.Generated && t.Node != s.Node) // which only that node knows for sure
+			// Somebody still has the token's code if this node has kept it, or if people know it. Another node may have kept its generated
+			// code, but only that node can tell.
+			hasCode := t.KeepsCode || t.Mode == fsm.Manual || (t.Mode == fsm.Generated && t.Node != s.Node)
 			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
 				row.Again = append(row.Again, base.Crumb{Text: t.Node, Path: s.PageOn(t.Node, base.TakeTokenPath(t.Module, t.Serial, r.Slot))})
 			}
@@ -126,7 +128,8 @@ func forgetSlot(c *base.Call) error {
 	})
 }
 
-// askBeforeRemoval asks about what several nodes lose with a slot. Otherwise only the last one would.
+// askBeforeRemoval asks the user to confirm what the selected nodes lose together, before any of them removes the slot. Otherwise only the
+// last node would ask, because until then another node still has the keys.
 func askBeforeRemoval(c *base.Call, nodes []string) (asked bool, err error) {
 	f := c.ReadForm("remove")
 	if f.Text("confirm") != "" || !f.MarkUnconfirmed(slots.Unconfirmed(c.Member.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
