@@ -33,14 +33,14 @@ func placeholders(c *cobra.Command) (list []placeholder) {
 // eitherWay lists the arguments that can also be given as the flag of the same name.
 var eitherWay = []string{"SLOT", "KEY", "NODE", "FILE", "LABEL"}
 
-// bindArguments lets users name slots, keys, nodes and files in the same way in all commands: as an argument, or with a flag. A command
-// that declares the flag gets the argument there. Any other gets a hidden flag, whose value is put among its arguments.
-//
-// The result converts the arguments. It must be called before the command runs, which then gets the converted ones.
+// bindArguments lets users name slots, keys, nodes and files in the same way in all commands: as an argument, or with a flag. If the command
+// declares the flag itself, a value that is given as an argument is moved into that flag. Otherwise the command gets a hidden flag, whose
+// value is inserted among the arguments. The returned function does this conversion. It must be called before the command runs, which then
+// gets the converted arguments.
 func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 	list := placeholders(c)
-	flags := make([]*pflag.Flag, len(list))
-	given := make([]*[]string, len(list)) // the values of hidden flags
+	flags := make([]*pflag.Flag, len(list)) // the flag that can stand for each placeholder, or nil
+	given := make([]*[]string, len(list))   // the values of hidden flags
 	for i, p := range list {
 		name := strings.ToLower(p.name)
 		if !slices.Contains(eitherWay, p.name) {
@@ -53,7 +53,7 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 		flags[i] = c.Flags().Lookup(name)
 	}
 
-	var bound []string
+	var bound []string // the converted arguments
 	for _, run := range []*base.RunFunc{&c.PreRunE, &c.RunE} {
 		if inner := *run; inner != nil {
 			*run = func(c *cobra.Command, _ []string) error { return inner(c, bound) }
@@ -69,15 +69,15 @@ func bindArguments(c *cobra.Command) func(args []string) ([]string, error) {
 			}
 
 			switch f := flags[i]; {
-			case f != nil && f.Changed && given[i] != nil:
+			case f != nil && f.Changed && given[i] != nil: // given as a hidden flag, which becomes an argument
 				if len(*given[i]) > 1 && !p.repeats {
 					return nil, base.UsageError("--%s can be given only once", f.Name)
 				}
 				bound = append(bound, *given[i]...)
 				continue
-			case f != nil && f.Changed:
+			case f != nil && f.Changed: // given as the command's own flag, so it takes no argument
 				continue
-			case f != nil && given[i] == nil:
+			case f != nil && given[i] == nil: // given as an argument, but the command reads its own flag
 				for _, value := range args[:n] {
 					if err := c.Flags().Set(f.Name, value); err != nil {
 						return nil, err

@@ -152,7 +152,7 @@ func addCompletion(a *base.App, c *cobra.Command) {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			name := strings.ToLower(open[min(len(args), len(open)-1)].name)
-			if name == "name" && c.Name() == "remove" { // of what its noun lists
+			if name == "name" && c.Name() == "remove" { // in "NOUN remove NAME", NAME is one of the objects that the noun lists
 				name = otherNumber(c.Parent().Name())
 			}
 			if slices.Contains(fileWords, name) {
@@ -215,6 +215,8 @@ func slotOf(c *cobra.Command, args []string) string {
 	return ""
 }
 
+// complete asks the node for the values of a source, and returns those that begin with what was typed. before is put in front of each value:
+// it has the earlier items of a comma-separated list.
 func complete(a *base.App, c *cobra.Command, from source, slot, before, typed string) (offers []string, _ cobra.ShellCompDirective) {
 	if from == nil || a.ChooseNode(c, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

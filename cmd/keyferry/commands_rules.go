@@ -13,6 +13,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// Commands have the form "keyferry NOUN VERB", such as "slots create". This file adds what they all share: aliases, common flags, the names of
+// earlier releases, and helpful errors for wrong usage.
+
 // applyRules gives a command and those below it what all commands have in common, so that none has to ask for it.
 // TestCommandsFollowTheRules checks what cannot be added automatically.
 func applyRules(a *base.App, c *cobra.Command) {
@@ -46,7 +49,7 @@ func addList(noun *cobra.Command) {
 	}
 }
 
-// formerly returns a command for the place where it was released. It works there, but help does not show it.
+// formerly gives a command the name that it had in an earlier release, and hides it from help, so that the old command line keeps working.
 func formerly(name string, c *cobra.Command) *cobra.Command {
 	c.Use = name + strings.TrimPrefix(c.Use, c.Name())
 	c.Hidden = true
@@ -75,6 +78,7 @@ func addAliases(c *cobra.Command) {
 		names := append([]string{sub.Name()}, sub.Aliases...)
 		var more []string
 		for _, words := range synonyms {
+			// Beside "destroy", words such as "delete" could mean either command, so "remove" gets no synonyms there.
 			ambiguous := words[0] == "remove" && subcommand(c, "destroy") != nil
 			if slices.Contains(names, words[0]) && !ambiguous {
 				more = append(more, words[1:]...)

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// After the recovery code or the smart cards for backups have changed, each key domain must be "relocked": its key is wrapped again, so that
+// the new code or cards open it. That takes the previous code or the domain's spare code, which is a second code for that one domain.
+
 func backupChange(a *base.App) *cobra.Command {
 	var cards slotcmd.CardFlags
 	var reader, spare bool
@@ -70,6 +73,8 @@ func taskRows(title string, tasks []change.Task, row func(...any)) {
 	}
 }
 
+// finishChange asks for the codes that the node needs, and continues the change until no domain waits for smart cards. reader and spare are
+// the flags of "backup change finish".
 func finishChange(ctx context.Context, a *base.App, cards slotcmd.CardFlags, reader, spare bool) (change.Plan, error) {
 	codes := change.Codes{Spares: map[string][]byte{}}
 	defer func() { codes.Clear() }()
@@ -102,7 +107,8 @@ func noteRows(a *base.App) func(cells ...any) {
 	return func(cells ...any) { fmt.Fprintln(a.Err, cells...) }
 }
 
-// beforeChange tells a person what a change will need. Scripts expect the new code in the first line.
+// beforeChange tells a person at a terminal what a change will need. It prints nothing for scripts, which expect the new code in the first
+// line.
 func beforeChange(ctx context.Context, a *base.App) {
 	if !a.IsTerminal() {
 		return

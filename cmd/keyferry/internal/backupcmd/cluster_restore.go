@@ -17,17 +17,21 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// "keyferry cluster restore" has two phases. First it restores the cluster's state, such as accounts and settings, on a new node
+// (restoreState). Then the node gets its slots and keys back, and the command supplies the codes and cards that the node waits for
+// (restoreSlots). The node keeps the progress, so the command can be repeated at any point.
+
 // A guidedRestore is one run of "keyferry cluster restore".
 type guidedRestore struct {
 	*base.App
-	people, codeFiles         []string
+	people, codeFiles         []string // the values of --as and --code-file
 	yes, dryRun, stop, reader bool
 	answers                   restoreflow.Answers
 	cards                     slotcmd.CardFlags
 
-	code      string
+	code      string // the recovery code
 	passwords []restore.Credentials
-	slotCodes map[string]string // from codeFiles
+	slotCodes map[string]string // authentication codes from codeFiles, by slot; "" once a code was used or skipped
 }
 
 // ClusterRestoreCommand returns "keyferry cluster restore".
@@ -83,6 +87,7 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 		return err
 	}
 
+	// A dry run needs the files for its plan. Once the state is restored, it only shows the progress, and adds no files.
 	if len(paths) > 0 && !(v.Restored && r.dryRun) {
 		if err := r.addFiles(ctx, paths, !v.Restored); err != nil {
 			return err
@@ -92,7 +97,8 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 	switch {
 	case !v.Restored:
 		if err = r.restoreState(ctx); err != nil || r.dryRun {
-			_, _ = api.StopRestore.Call(context.WithoutCancel(ctx), cl, api.None{}) // otherwise the code expires
+			// Make the node forget the recovery code. If this call fails, the code expires by itself.
+			_, _ = api.StopRestore.Call(context.WithoutCancel(ctx), cl, api.None{})
 			return err
 		}
 	case r.dryRun:
@@ -106,7 +112,8 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 	return r.restoreSlots(ctx)
 }
 
-// readScripted reads the same lines wherever the restore stands, so that a repeated command takes no password for a PIN.
+// readScripted reads the files of --code-file and, without a terminal, the recovery code and the passwords from standard input. It reads these
+// lines even if the restore no longer needs them, so that a repeated command does not mistake a password for the PIN of a card.
 func (r *guidedRestore) readScripted() (err error) {
 	for _, value := range r.codeFiles {
 		slot, path, ok := strings.Cut(value, "=")
@@ -177,7 +184,8 @@ func (r *guidedRestore) asksAgain(err error) bool {
 
 // restoreState shows the plan, and makes this node the only member of the cluster.
 func (r *guidedRestore) restoreState(ctx context.Context) error {
-	if _, err := api.StopRestore.Call(ctx, r.Client(), api.None{}); err != nil { // the plan is for this code alone
+	// Make the node forget earlier codes, so that the plan covers only what the code of this run opens.
+	if _, err := api.StopRestore.Call(ctx, r.Client(), api.None{}); err != nil {
 		return err
 	}
 

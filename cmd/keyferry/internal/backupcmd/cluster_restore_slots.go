@@ -28,7 +28,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 	}
 
 	var answers restoreflow.Answers
-	if err == nil { // first, so that each file is opened once for all slots
+	if err == nil { // send the codes first, so that each backup is opened once for all slots
 		answers, err = r.withSlotCodes(v)
 	}
 	if err == nil {
@@ -52,7 +52,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 			v, err = api.GetRestore.Call(ctx, cl, api.None{})
 		}
 	}
-	if api.CodeOf(err) == api.NotFound { // the checklist had nothing else
+	if api.CodeOf(err) == api.NotFound { // the restore has ended, because its checklist had no other open item
 		return r.Print(restoreflow.View{Restored: true}, func(row func(...any)) { row("The restore is finished.") })
 	}
 
@@ -77,6 +77,7 @@ func (r *guidedRestore) restoreSlots(ctx context.Context) error {
 // answer gives the node the codes or cards that it waits for, and reports whether there were any.
 func (r *guidedRestore) answer(ctx context.Context, v restoreflow.View) (answered bool, err error) {
 	answers, err := r.withSlotCodes(v)
+	// locked is the first step that waits for the recovery code.
 	locked := slices.IndexFunc(v.Steps, func(s restoreflow.Step) bool { return s.Need == restoreflow.RecoveryCode })
 	switch {
 	case err != nil:
@@ -136,6 +137,7 @@ func (r *guidedRestore) slotCode(s restoreflow.Step) (code []byte, err error) {
 	return code, err
 }
 
+// introduce prints what a step waits for, before the prompt for it.
 func (r *guidedRestore) introduce(s restoreflow.Step) {
 	fmt.Fprintln(r.Err)
 	for _, line := range append(slices.Clone(s.Problems), s.Text+" To skip this, enter nothing.") {

@@ -78,6 +78,7 @@ func checkReplaceable(ctx context.Context, a *base.App, file string, next backup
 
 	old, err := manifestOf(existing)
 	if err != nil {
+		// A backup is a tar archive. Any other file may be replaced, but an archive that does not verify may be a damaged backup.
 		if _, notTar := tar.NewReader(io.NewSectionReader(existing, 0, 4096)).Next(); notTar != nil {
 			return nil
 		}

@@ -58,7 +58,7 @@ All other accounts are disabled until a security officer enables them, and clien
 type restoreFlags struct {
 	slots, keys                            []string
 	from                                   string // destination at which the node stores the backup
-	all, dryRun, deleted, destroyed, other bool
+	all, dryRun, deleted, destroyed, other bool   // all is --all-slots, and other is --other-cluster
 	outdated, uploaded, reader             bool
 	cards                                  slotcmd.CardFlags
 }

@@ -161,7 +161,8 @@ func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 	}
 }
 
-// skippedKeys returns the keys that were not restored because they come back only if they are selected.
+// skippedKeys returns the keys that could be restored but are left out by default: those that were deleted, destroyed or are outdated, unless
+// the flag for that is given. It returns none if the user has named keys.
 func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {

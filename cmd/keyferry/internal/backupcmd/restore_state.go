@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// restoreCluster restores a lost cluster on this node, with the logins of the given accounts. previewImport only shows the requirements.
+// restoreCluster restores a lost cluster on this node, with the logins of the given accounts. A dry run only shows the requirements.
 func restoreCluster(ctx context.Context, a *base.App, from base.BackupSource, people []string, yes, dryRun bool) error {
 	cl := a.Client()
 	if _, err := api.UploadBackup.Call(ctx, cl, api.UploadBackupRequest{File: from.File}); err != nil {
@@ -82,6 +82,7 @@ func restoreCluster(ctx context.Context, a *base.App, from base.BackupSource, pe
 // newerBackup returns the newest file beside a backup whose name says that it is a later backup of the same cluster, or "".
 func newerBackup(path string, v restore.ClusterView) (newest string) {
 	files, _ := os.ReadDir(filepath.Dir(path)) // it is only a hint
+	// The name of a backup ends with its time. Stamps of the same length sort in the order of time.
 	stamp := func(name string) string { return name[strings.LastIndex(name, "-")+1:] }
 	latest := stamp(backup.Manifest{Created: v.Created}.FileName())
 	for _, f := range files {

@@ -91,6 +91,7 @@ func verifyBackup(path, owner string) (v backupVerification, err error) {
 	m := f.Manifest
 	v = backupVerification{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
 		Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
+	// Vouch lets the recovery code prove which cluster a backup belongs to. Without it, the backup cannot be restored.
 	if len(m.Vouch) == 0 {
 		return v, errOwnerUnconfirmed
 	}

@@ -12,7 +12,7 @@ var Hints = map[string]string{
 	"keyferry sync show":   `For the state of synchronization, see "keyferry sync list" and "keyferry coverage"`,
 }
 
-// WithHint adds the hint of a command to an error that such a mistake would cause.
+// WithHint adds the command's entry in Hints, if it has one, to an error that may come from confusing it with another command.
 func WithHint(c *cobra.Command, err error) error {
 	if hint := Hints[c.CommandPath()]; hint != "" {
 		return fmt.Errorf("%w\n%s", err, hint)

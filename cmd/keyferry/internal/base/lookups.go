@@ -32,7 +32,8 @@ func (a *App) MemberStatus(ctx context.Context) (api.Status, error) {
 // LackingSlots returns the labels of the slots in which a node has no token.
 func LackingSlots(list api.ListSlotsResponse) (labels []string) {
 	for _, s := range list.Slots {
-		returns := slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == s.Label }) // the cluster may not know that yet
+		// The node may have a token in the slot that the cluster has not recorded yet.
+		returns := slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == s.Label })
 		if _, has := s.Seats[list.Node]; !has && !returns {
 			labels = append(labels, s.Label)
 		}

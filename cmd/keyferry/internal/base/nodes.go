@@ -26,7 +26,8 @@ type NodeResult struct {
 // OnNodes gives a command that acts on one node the flag --node, with which it runs on several. "all" means every node.
 func (a *App) OnNodes(c *cobra.Command) *cobra.Command { return a.NodeFlag(c, false, nil) }
 
-// NodeFlag adds --node. If there is a function before, it can stop a command for several nodes before the first has run it.
+// NodeFlag adds --node to a command. If ofSlot is true, the first argument is a slot, and "all" means the nodes that have it. before may be
+// nil. It is called if several nodes are selected, before any of them runs the command, and its error stops the command.
 func (a *App) NodeFlag(c *cobra.Command, ofSlot bool, before func(ctx context.Context, slot string, nodes []string) error) *cobra.Command {
 	value := c.Flags().String("node", "", "`nodes` on which to do it: all, or names separated by commas (default: this node)")
 	run := c.RunE
@@ -136,6 +137,7 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	var last error
 	left := guess.InTurn(nodes, func(node string) bool {
 		last = runOn(node, run)
+		// After an error that may come from a wrong code, skip the remaining nodes, so that the code does not use up an attempt on each token.
 		return a.endsAll(last) || (last != nil && len(a.entered) > 0 && !leavesCodeUntried(last))
 	})
 
@@ -154,7 +156,7 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	return nil
 }
 
-// endsAll reports whether the result of one node is that of the whole command.
+// endsAll reports whether the result of one node ends the command for all nodes: after wrong usage, a declined review or a dry run.
 func (a *App) endsAll(err error) bool { return ExitStatus(err) == ExitUsage || a.Review.stopped != nil }
 
 var errNotTried = errors.New("not tried, so that a wrong authentication code does not use up an attempt on every token")

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	progressDelay = time.Second // of silence
+	progressDelay = time.Second // how long a command must be silent before progress is shown
 	progressTick  = 200 * time.Millisecond
 )
 
@@ -24,10 +24,10 @@ type Progress struct {
 
 	mu      sync.Mutex
 	began   time.Time // of the work since the last prompt
-	printed time.Time
-	midLine bool // the last output has not ended its line
-	paused  int
-	width   int // of the line on the terminal
+	printed time.Time // the time of the last output
+	midLine bool      // the last output has not ended its line
+	paused  int       // the number of prompts that are open
+	width   int       // of the line on the terminal
 	stopped bool
 }
 
@@ -56,7 +56,7 @@ func (a *App) StartProgress() {
 	}()
 }
 
-// draw reports whether to go on.
+// draw shows the next frame if the command has been silent long enough. It returns false once the progress is stopped.
 func (p *Progress) draw(frame int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,6 +65,7 @@ func (p *Progress) draw(frame int) bool {
 	}
 	foreground, err := unix.IoctlGetInt(int(p.terminal.Fd()), unix.TIOCGPGRP)
 	inBackground := err == nil && foreground != unix.Getpgrp()
+	// Do not draw over a prompt or an unfinished line, nor from a background job.
 	if p.paused == 0 && !p.midLine && !inBackground && time.Since(p.printed) >= progressDelay {
 		line := fmt.Sprintf("%c Working (%d s)", `|/-\`[frame%4], int(time.Since(p.began).Seconds()))
 		fmt.Fprint(p.terminal, "\r"+line)

@@ -56,6 +56,7 @@ func (a *App) ChooseNode(c *cobra.Command, _ []string) error {
 	}
 
 	var err error
+	// A URL from the environment also applies to commands that need no node, so its error is returned only when the client is used.
 	if a.Node, err = r.client(a.Err); err != nil && !flags.Changed("url") {
 		// the command may need no node
 		a.Node = api.FailingClient(err)

@@ -15,17 +15,21 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// A review lists the consequences of a change, such as who gains access or which programs stop. Commands do not fetch it themselves: the API
+// client calls reviewCall before each operation, which gets the review from a dry run on the node, and shows it or asks the user. A "loss" is
+// a consequence that the cluster refuses unless the request accepts it by its ID.
+
 // ReviewState is the state of the review in one command.
 type ReviewState struct {
 	Ask    bool // the next call that changes something shows its consequences, and asks
 	DryRun bool // --dry-run was given
 
 	confirmed bool     // the user has confirmed what is lost, by typing its name
-	question  string   // the command's own, which is asked together with the review
-	nodes     []string // that --node selects
+	question  string   // the command's own question, which App.Agree leaves to be asked with the review
+	nodes     []string // the nodes that --node selects
 
-	stopped error          // the command must not go on
-	result  *review.Review // of the dry run
+	stopped error          // why the command must not go on: the user has declined, or the dry run is over
+	result  *review.Review // the review that --dry-run prints
 }
 
 var errDryRun = errors.New("nothing was changed, because of --dry-run")
@@ -69,10 +73,12 @@ func (a *App) AddReview(c *cobra.Command) {
 	}
 }
 
-// lastingRefusals of a dry run let the real call follow, so that the node records its refusal. An older node answers NotFound, and acts.
+// lastingRefusals are the errors of a dry run after which the real call is still made, so that the node records its refusal in the audit log.
+// NotFound also comes from an older node that has no dry runs, which then carries out the real call.
 var lastingRefusals = []api.Code{api.Denied, api.NotFound, api.Conflict, api.Invalid}
 
-// reviewCall is the api.Reviewer of all commands.
+// reviewCall is the api.Reviewer of all commands. It returns the ID of the loss that the real call accepts, or an error that prevents the
+// call.
 func (a *App) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.Review, error)) (loss string, err error) {
 	v := &a.Review
 	switch {
@@ -97,11 +103,14 @@ func (a *App) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.
 	case v.DryRun:
 		v.result = &r
 		v.stopped = errDryRun
+	// Ask if the command has a question of its own, or if the review needs a confirmation. --confirm covers only the consequences for keys and
+	// those that are final: any other kind is still asked about.
 	case v.question != "", r.Asks(review.Keys, review.Final), r.Asks() && !v.confirmed:
 		r, v.stopped = a.confirmReview(r, dryRun)
 	}
 
-	v.Ask = r.Action == "" || len(v.nodes) == 0 // one review covers all nodes
+	// With --node, the first review of an actual change covers all nodes, so later calls do not ask again.
+	v.Ask = r.Action == "" || len(v.nodes) == 0
 	return r.Loss, v.stopped
 }
 

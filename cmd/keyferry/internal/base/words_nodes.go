@@ -19,7 +19,7 @@ func SameTokenOn(nodes []string) string {
 	return strings.Join(nodes, " and ") + " see the same token"
 }
 
-// NodeState says whether a node is online. That it has joined is not worth a word.
+// NodeState says whether a node is online. It mentions membership only while the node is still joining.
 func NodeState(n api.NodeStatus) string {
 	state := "offline"
 	switch {

@@ -48,7 +48,9 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			}
 
 			warns := a.Review.Ask || q.Unrecorded
-			if warns { // before the question, and before a request for approval ends the command; the real call reports errors
+			// Print the warnings now: before the user is asked, and before a request for approval ends the command. An error of the preview is
+			// ignored, because the real call reports it.
+			if warns {
 				r, _ := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
 				printRemarks(a, r.Remarks)
 			}
@@ -57,7 +59,7 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			if err != nil {
 				return err
 			}
-			if warns && a.Format != base.FormatJSON {
+			if warns && a.Format != base.FormatJSON { // they were printed above
 				r.Remarks = issuing.Remarks{}
 			}
 

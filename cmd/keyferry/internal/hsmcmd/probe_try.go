@@ -16,6 +16,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// "keyferry hsm probe --try" runs a rehearsal: it does the work of a node on a token, without a daemon (see package rehearsal). This file
+// finds the tokens, and logs in to them.
+
 // tryFlags are the flags of "keyferry hsm probe --try".
 type tryFlags struct {
 	token, second     string
@@ -67,7 +70,7 @@ func (f tryFlags) secondConfig(first hsm.Config) (cfg hsm.Config, same bool, err
 	return cfg, path == first.Path && cfg.InitArgs == first.InitArgs && len(f.env) == 0, err
 }
 
-// startToken starts a module for the rehearsal on one of its tokens.
+// startToken finds the token with a label or serial number, and then starts its module anew for the rehearsal, which needs the serial number.
 func startToken(ctx context.Context, cfg hsm.Config, name string) (t *hsm.Token, stop func(), err error) {
 	m := hsm.Start(cfg)
 	t, err = tokenNamed(ctx, m, name)
@@ -143,7 +146,9 @@ func rehearse(ctx context.Context, a *base.App, cfg hsm.Config, f tryFlags) (non
 
 	ctx, stop = signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	if a.Progress != nil { // Ctrl-C also ends the reader of a pipe, and a write to that would end this program
+	// Announce the interrupt only on a terminal. Ctrl-C also ends the reader of a pipe, and writing to that pipe would end this program before
+	// it has removed its test objects.
+	if a.Progress != nil {
 		defer context.AfterFunc(ctx, func() { fmt.Fprintln(a.Err, "Finishing this step, and removing the test objects.") })()
 	}
 	return rehearsal.Run(ctx, plan)

@@ -10,9 +10,12 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 )
 
+// Commands that remove a key tell the user how to restore it. They look that up first, because the cluster forgets a removed key.
+
 // Commands that remove keys report how to restore them. They look that up first, because the cluster forgets a removed key. A failed
 // lookup leaves the answer empty, since the action itself reports the error.
 
+// lookupKey returns the details of a key. After an error they are empty, because the action that follows reports the error itself.
 func lookupKey(ctx context.Context, a *base.App, key api.KeyRef) api.GetKeyResponse {
 	d, _ := api.GetKey.Call(ctx, a.Client(), key)
 	return d

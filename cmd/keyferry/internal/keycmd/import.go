@@ -64,6 +64,8 @@ its backups afterwards. If the file needs a password, it is read from the termin
 
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], b.Kind)
+				// The certificate decides the purpose. Refuse a different --purpose, unless the user has added --confirm. An unknown purpose
+				// is left for the node to refuse.
 				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(fsm.KeyKinds(), b.Kind) && !consent.Confirm {
 					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
 						"Leave out --purpose %s", kind, b.Kind)
@@ -90,11 +92,12 @@ its backups afterwards. If the file needs a password, it is read from the termin
 	return c
 }
 
-// importKey wraps a key for the HSM and stores it, unless an earlier import stopped before the certificate.
+// importKey wraps a key for the HSM and stores it. If an earlier import has stored the key but not its certificate, it only returns the
+// fingerprint, so that the caller adds the certificate.
 func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtKey, key *keyfile.Key) (fingerprint string, err error) {
 	b.Public = key.Public.DER()
 	if len(key.Own) > 0 {
-		// If this fails, the key is absent or the import below gives the cause.
+		// An error is ignored: either the token does not have the key, or the import below reports the cause.
 		s, err := api.GetCertificate.Call(ctx, a.Client(), api.KeyRef{Slot: slot, Key: syncpkg.Key{Public: b.Public}.Fingerprint()})
 		if err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0 {
 			fmt.Fprintf(a.Out, "The %s key %s is already on %s, without a certificate. Its fingerprint is %s.\n", s.Type, s.Label, s.Node, s.Fingerprint)

@@ -17,6 +17,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// A node that needs a smart card issues a request, and the card's holder answers it. This file gets those answers: from a card in a reader of
+// this machine (--reader, the parameter "here"), or as pasted text from a holder who runs "keyferry card answer" elsewhere. The parameter
+// "read" has the check values of the cards that have answered already.
+
 // PrintCardRequest prints the purpose of a request before the holder enters a PIN.
 func PrintCardRequest(a *base.App, r card.Asked) {
 	say := func(format string, args ...any) { fmt.Fprintln(a.Err, base.Printable(fmt.Sprintf(format, args...))) }
@@ -172,7 +176,7 @@ func (q CardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 		return c, c.Keys[i], nil
 	}
 
-	again := false
+	again := false // a requested card is inserted, but has answered already
 	for _, c := range cards {
 		for _, k := range c.Keys {
 			if wanted := asked.Names(k.Point); wanted && !read[card.Check(k.Point)] {
@@ -197,7 +201,7 @@ var errNoCard = errors.New("insert a card that the request is for")
 // A NoAnswerError means that a card gave no answer, and others are still needed.
 type NoAnswerError struct {
 	Cause         error
-	missing, left string
+	missing, left string // in words: how many cards are still needed, and which ones can answer
 }
 
 func (e NoAnswerError) Unwrap() error { return e.Cause }
@@ -230,6 +234,7 @@ func CollectCards(ctx context.Context, a *base.App, c *api.Client, op api.Op[api
 
 		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {
+			// If the opened backup no longer exists, another answer cannot help, so do not ask again.
 			if op.Operation == api.AnswerBackupCard.Operation {
 				if _, ended := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID}); ended != nil {
 					return open, err

@@ -64,7 +64,7 @@ of its manufacturer can create the key; this command then says how.`,
 	return c
 }
 
-// checkNoToken refuses a card that is a token of the cluster. At a desk there is no node to ask, and only its label can tell.
+// checkNoToken refuses a card that is a token of the cluster. On a machine without a daemon, only an admin token is recognized, by its label.
 func checkNoToken(ctx context.Context, a *base.App, c reader.Card) error {
 	if c.Label == identity.AdminLabel {
 		return cards.ErrAdminToken

@@ -204,6 +204,7 @@ func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
 		}
 		slot := list.Slots[slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == n.Label })]
 		sync := cmp.Or(slot.Sync.Mode, fsm.ByHand)
+		// Each setting that was given must match the existing slot. A setting that was left out matches anything.
 		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
 			cmp.Or(n.Sync, sync) != sync || (n.Domain && slot.Domain.ID == "") {
 			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
@@ -278,7 +279,8 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	}
 
 	switch {
-	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode: // the node has its code
+	// The token was removed from this slot and comes back, and the node still has its generated code: there is nothing to ask.
+	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode:
 	case n.Serial != "":
 		code, err := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
 		if err != nil {

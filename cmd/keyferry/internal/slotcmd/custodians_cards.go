@@ -82,14 +82,16 @@ func promptCustodian(ctx context.Context, a *base.App, account string) (who api.
 	if err != nil {
 		return who, err
 	}
-	entered = append(entered, nil)
+	entered = append(entered, nil) // so that entered[1] exists without a passphrase
 	return api.CustodianPassword{Account: account, Password: entered[0], Passphrase: entered[1]}, nil
 }
 
 func addCustodianCard(ctx context.Context, a *base.App, q CardSourceFlags, who api.CustodianPassword) (r api.AddCustodianCardResponse, err error) {
 	cl := a.Client()
 	first, err := api.CreateCustodianCardRequest.Call(ctx, cl, who)
-	for r.Next = &first; err == nil && r.Next != nil; q.card = "" { // --card names the new one
+	// Answer requests until the node has no further one. A spare card takes two: the new card answers the first, and a registered card the
+	// second. --card names the new card, so it is cleared after the first answer.
+	for r.Next = &first; err == nil && r.Next != nil; q.card = "" {
 		var answer string
 		if answer, err = GetCardAnswer(a, q, *r.Next); err == nil {
 			r, err = api.AddCustodianCard.Call(ctx, cl, api.AddCustodianCardRequest{Account: who.Account, CardAnswer: api.CardAnswer{Answer: answer}})

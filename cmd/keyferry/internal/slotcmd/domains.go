@@ -10,6 +10,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// A key domain keeps the private keys of a slot inside its HSMs: they are wrapped only for a domain key that the tokens share. The recovery
+// code or the smart cards for backups open that key, and so does an optional "spare code" of this one domain. A "ceremony" is a step that
+// changes the domain, such as creating or joining it. To "relock" is to wrap the domain key for a new recovery code or new cards.
+
 // DomainsCommand returns "keyferry domains".
 func DomainsCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
@@ -46,6 +50,7 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 	return c
 }
 
+// ceremonyCommand returns the command for one ceremony. step is both its verb and its name in the API.
 func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 	var cards CardFlags
 	var reader, spare bool
@@ -99,7 +104,7 @@ func askForCeremony(ctx context.Context, a *base.App, q *api.CeremonyRequest, sp
 		needs = needs.Marking(q.Step)
 	}
 	if q.Step == domains.AddSpare || (q.Step == domains.RemoveSpare && v.Spare != nil) {
-		needs.Code = true // also on a node without a token
+		needs.Code = true // these steps also work on a node without a token, for which v.Needs has no entry
 	}
 
 	if q.Step == domains.AddSpare {

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// wouldChange has the verbs of "slots" that change one node by default. Each reports whether it would change a token, which is zero on a
-// node without the slot.
+// wouldChange has the verbs of "slots" that act on one node by default. Each function reports whether the verb would change a node's token t.
+// For a node without the slot, t is the zero value.
 var wouldChange = map[string]func(t fsm.Seat, args []string) bool{
 	"create": func(t fsm.Seat, _ []string) bool { return t.Mode == "" },
 	"remove": func(t fsm.Seat, _ []string) bool { return t.Mode != "" },
@@ -36,7 +36,8 @@ var wouldChange = map[string]func(t fsm.Seat, args []string) bool{
 	},
 }
 
-// mindOtherNodes makes a verb of wouldChange that has no --node offer the other nodes to a person, and name those that it leaves out.
+// mindOtherNodes extends a verb of wouldChange for the case that --node is not given, and other nodes would need the same change. At a
+// terminal, the command offers to include those nodes. Otherwise, or if the user declines, it prints the command line for them afterwards.
 func mindOtherNodes(a *base.App, c *cobra.Command) {
 	changes := wouldChange[c.Name()]
 	given := c.Flags().Changed
@@ -76,8 +77,8 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 	}
 }
 
-// nodesToChange returns this node and the others, as far as a command would change their tokens. It returns none after an error, because
-// a remark must not keep the command from running.
+// nodesToChange returns the nodes whose tokens a command would change: this node in here, and the rest in others. It returns none after an
+// error, because a mere hint must not keep the command from running.
 func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(fsm.Seat) bool) (here, others []string) {
 	list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 	if err != nil {
@@ -90,7 +91,7 @@ func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(fsm
 	}
 
 	nodes := slices.Sorted(maps.Keys(tokens))
-	if changes(fsm.Seat{}) {
+	if changes(fsm.Seat{}) { // the verb also applies to nodes without the slot
 		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
 	}
 

@@ -13,7 +13,7 @@ import (
 
 func slotRemove(a *base.App) *cobra.Command {
 	var yes bool
-	agreed := map[string]bool{} // the nodes whose losses were shown
+	agreed := map[string]bool{} // the nodes for which the user has seen what is lost, before the first removal
 	c := &cobra.Command{
 		Use:   "remove SLOT",
 		Short: "Remove a slot from this node; its token stays in the HSM",
@@ -26,7 +26,7 @@ no other node has, with the backups that restore them. Copies on offline nodes d
 For several nodes, it asks before the first of them removes the slot.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			yes := yes || agreed[a.CurrentNode] // any other loss is new, so its node asks
+			yes := yes || agreed[a.CurrentNode] // on any other node a loss is new, so the command asks again
 			l, err := base.SendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
 				return api.RemoveSlot.Call(c.Context(), a.Client(), api.RemoveSlotRequest{SlotRef: base.SlotRef(args), Confirm: yes})
 			})
@@ -48,7 +48,7 @@ For several nodes, it asks before the first of them removes the slot.`,
 	c.Flags().BoolVar(&yes, "yes", false, "remove it without asking, whatever is lost")
 	return a.NodeFlag(c, true, func(ctx context.Context, slot string, nodes []string) error {
 		list, err := api.GetSlotLosses.Call(ctx, a.Client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})
-		if yes || api.CodeOf(err) == api.NotFound { // also from an older daemon
+		if yes || api.CodeOf(err) == api.NotFound { // an older daemon does not have this operation
 			return nil
 		}
 		for _, l := range list {
