@@ -130,8 +130,8 @@ func protocol(cmd Command) int {
 	return need
 }
 
-// Spare leaves out of the struct to which v points what some member's program could not read yet. It is for what nodes
-// tell besides: what people ask for is refused instead.
+// Spare clears those fields of the struct behind v that the oldest member could not read yet. Nodes use it for their own reports.
+// A person's request that needs such a field is refused instead.
 func (s *State) Spare(v any) {
 	protocol := s.Protocol()
 	if protocol >= Protocol {
