@@ -16,6 +16,10 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
+// A preset says what a new slot is for, such as an offline root, and implies its settings. This file leaves out those that would not work
+// in this cluster. That mostly concerns the key domain: a wrapping key that all tokens of a slot share, and outside which its keys cannot
+// be wrapped.
+
 // ProposeSlot returns the settings of a preset for the label, module and serial number in n. It changes nothing.
 func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
 	p, known := presets.Named(preset)
@@ -25,10 +29,11 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 
 	s := m.State()
 	slot := s.Labeled(strings.TrimSpace(n.Label))
-	// The cluster already knows the slot or the token, so its settings stay, and only the mode is proposed.
+	// The cluster already knows the slot or the token, so its settings stay, and only the mode is proposed. Return only looks that up.
 	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
 		var kept presets.Proposal
-		if p.Mode == fsm.Manual { // a generated code could weaken the slot
+		// A generated code would let this node activate the slot without people, which its other tokens may not allow.
+		if p.Mode == fsm.Manual {
 			kept.Mode = p.Mode
 		}
 		if presets.Of(slot) != preset {
@@ -42,12 +47,16 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
 	}
 
+	// A further token whose code a person has chosen gets no keys until a security officer admits it, and so would not get the domain
+	// key at its creation either. The text completes the note "No key domain is proposed: …".
 	officer := fsm.Authorize(s, actor, m.Name(), fsm.MayManageCodes, "") == nil
-	if p.Mode == fsm.Manual && len(s.Nodes) > 1 && !officer { // further tokens would wait for admission, and miss the domain
+	if p.Mode == fsm.Manual && len(s.Nodes) > 1 && !officer {
 		facts.NoDomain = cmp.Or(facts.NoDomain, "for that, somebody who is also a security officer should create the slot")
 	}
 
 	proposal := p.Propose(facts)
+
+	// Each node's token needs its own approval. Requests that were made before the slot existed cannot be used afterwards.
 	if s.Covers("", "slot.create") && len(s.Nodes) > 1 {
 		proposal.Notes = append(proposal.Notes, "A policy covers new tokens. Create the slot on one node first: that outdates the requests for the others.")
 	}
@@ -58,10 +67,10 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 // self-tests, so each other node must have the same kind of HSM.
 func (m *Member) doubtOfDomain(ctx context.Context, module string) string {
 	s := m.State()
-	if len(s.Backup.KeyLock()) == 0 {
+	if len(s.Backup.KeyLock()) == 0 { // the domain key is kept for a restore, wrapped so that the recovery code opens it
 		return "it needs a recovery code first"
 	}
-	if s.Follows(&fsm.BeginAct{Domain: true}) != nil {
+	if s.Follows(&fsm.BeginAct{Domain: true}) != nil { // some member could not read such a command
 		return "some nodes must be upgraded first"
 	}
 

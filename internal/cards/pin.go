@@ -12,7 +12,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Tokens that a node could no longer activate if their PIN were changed as that of a card. No slot is named: it may be isolated.
+// Tokens that a node could no longer activate if their PIN were changed as that of a card. The errors name no slot, because the
+// user may not be allowed to know of it.
 var (
 	ErrSlotToken  = errors.New("it is the token of a slot: change the authentication code of that slot instead")
 	ErrAdminToken = errors.New(`it is an admin token: change its code with the HSM's tool, and then run "keyferry hsm admin-code" on its node`)

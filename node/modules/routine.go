@@ -14,13 +14,14 @@ import (
 // them, and PKCS#11 does not show that. So once a result is reliable (see settled), a recheck renews it: a shorter test that stores nothing.
 // The self-test runs again if the outcome of the recheck changes.
 
-// selfTestInterval is how long rechecks can stand in for the self-test. They miss policies on stored keys and on single kinds of keys,
-// and a token without session objects allows none.
+// selfTestInterval is how long rechecks can stand in for the self-test. A recheck misses policies on stored keys and on single kinds of
+// keys, and cannot run at all on a token without session objects.
 const selfTestInterval = 30 * 24 * time.Hour
 
-// A routine is the part of a token's result that decides whether the self-test has to run again.
+// A routine is the record of the daily rechecks of a token. It is stored with the result of the self-test, and decides whether that has
+// to run again.
 type routine struct {
-	Baseline  []hsm.Ability // the recheck at the time of the self-test; empty if the token allows none
+	Baseline  []hsm.Ability // the recheck at the time of the self-test; empty if no recheck can run on the token
 	Confirmed bool          // the self-test before had the same outcome
 	Checked   time.Time     // when a recheck last agreed with Baseline
 }
@@ -46,6 +47,9 @@ func (m *Modules) stillHolds(ctx context.Context, token *hsm.Token, t testResult
 	if opened.IsZero() || !t.settled(opened) || time.Since(t.Time) > selfTestInterval {
 		return false
 	}
+
+	// If keys cannot be copied, an administrator may have corrected the HSM's policy and activated the slot again. That should show at
+	// once. Otherwise one recheck a day is enough.
 	last := coverage.Latest(t.Time, t.Routine.Checked)
 	reopened := t.limited() && opened.After(last)
 	if len(t.Routine.Baseline) == 0 || (time.Since(last) <= retestInterval && !reopened) {
@@ -72,24 +76,29 @@ func (m *Modules) stillHolds(ctx context.Context, token *hsm.Token, t testResult
 	return true
 }
 
-// settled reports whether the self-test would tell nothing that a recheck does not. A limit that the recheck does not show may have had a
-// passing cause, so a second test must confirm it. It may also end with another login, so each opening of the token tests it again.
+// settled reports whether rechecks can stand in for the self-test. They cannot yet if the self-test has failed to send or to receive
+// keys, and the recheck does not fail in the same way, because no recheck would notice when that failure ends. It may have been
+// temporary, so a second self-test must confirm it. It may depend on who is logged in, so each activation is followed by a self-test.
 func (t testResult) settled(opened time.Time) bool {
 	if len(t.Abilities) == 0 {
 		return false
 	}
+
 	for _, way := range []string{hsm.OnlySend, hsm.OnlyReceive} {
-		if hsm.Travels(t.Abilities, way) != "" && !t.Routine.showsLimit(way) {
+		obstacle := hsm.Travels(t.Abilities, way)
+		if obstacle != "" && !t.Routine.failsOnly(way) {
 			return t.Routine.Confirmed && !opened.After(t.Time)
 		}
 	}
 	return true
 }
 
-// showsLimit reports whether the recheck works in general, and fails in one direction.
-func (r routine) showsLimit(way string) bool {
-	fails := !slices.ContainsFunc(r.Baseline, func(a hsm.Ability) bool { return a.OK || a.Only == way })
-	return fails && slices.ContainsFunc(r.Baseline, func(a hsm.Ability) bool { return a.Only != "" })
+// failsOnly reports whether the recheck fails in one direction with every scheme, and works in the other with some. One that fails in
+// both directions may just not suit the token, and says nothing about its policy.
+func (r routine) failsOnly(way string) bool {
+	works := slices.ContainsFunc(r.Baseline, func(a hsm.Ability) bool { return a.Works(way) })
+	worksOneWay := slices.ContainsFunc(r.Baseline, func(a hsm.Ability) bool { return a.Only != "" })
+	return !works && worksOneWay
 }
 
 // sameOutcome compares two tests without their notes.

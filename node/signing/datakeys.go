@@ -37,8 +37,9 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	})
 }
 
-// derivesOn reports whether clients derive on the curve that a name has. P-521 is left to master escrow keys: neither the state nor
-// attributes identify one that is being created, was removed, or came with a token.
+// derivesOn reports whether clients derive on the curve that a name has. Master escrow keys are on P-521, and a client that could derive
+// with one could open the keys in escrow. The whole curve is excluded, because neither the state nor attributes identify a master key that
+// is being created, was removed, or came with a token.
 func derivesOn(name string) bool {
 	return strings.Contains(name, "256") || strings.Contains(name, "384")
 }
@@ -52,7 +53,7 @@ func deriveWarning(s *fsm.State, c fsm.SigningClient, h fsm.Held, name string) s
 	// A key that cannot derive needs no warning if the client can use it in another way, unless it is the only key that the client names.
 	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
 	switch {
-	case !may && !c.May(fsm.RightDecrypt):
+	case !may && !c.May(fsm.RightDecrypt): // the client is not meant to derive
 	case derives && !derivesOn(h.Type):
 		return fmt.Sprintf("the key %q has the type %s: %s", name, h.Type, curvesToDerive)
 	case derives && !may:

@@ -103,7 +103,7 @@ func (a attempt) run(ctx context.Context, r *Reporter) result {
 		accepted := len(messages)
 		if err := r.deliver(ctx, node, Batch{a.recipient, messages}); err != nil {
 			r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
-			stop, _ := errors.AsType[Interrupted](err) // its numbers can come from another node
+			stop, _ := errors.AsType[Interrupted](err) // its numbers can come from another node, so they are limited below
 			accepted = min(stop.Accepted, len(messages)-1)
 			senders = senders[1:]
 			res.pause = min(max(stop.Pause, 0), MaxPause)
@@ -131,7 +131,7 @@ type retry struct {
 	renewed   map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
 	renewedBy string               // a node that has reloaded or successfully tested the recipient since the last attempt
 
-	pausedUntil map[string]time.Time // by the node that the recipient has asked for a pause; no change shortens it
+	pausedUntil map[string]time.Time // by node: the end of a pause that the recipient has asked for; nothing shortens it
 }
 
 // messageKey identifies the content of a message.

@@ -34,13 +34,20 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 	return list
 }
 
+// oneVanished adds the best way to get a vanished key back. A backup "counts" if a node has read it at its destination, and the current
+// recovery code and cards open it.
 func (v *Situation) oneVanished(p Problem, k fsm.Vanished) Problem {
 	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
+
+	// fallback has a backup only if one counts. source is the file that a restore on this node would try, even if it does not count.
+	fallback := catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint)
 	source, _ := catalog.SourceOf(v.State, k.Slot, k.Key.Fingerprint, v.Node)
-	switch b, counts := source.Backup, catalog.FallbackOf(v.State, k.Slot, k.Key.Fingerprint); {
-	case counts.Backup.File != "" && !source.DrillFailed:
+	b := source.Backup
+
+	switch {
+	case fallback.Backup.File != "" && !source.DrillFailed:
 		p = p.addRemedy(`It is in the backup %s. Restore it on its page or with "keyferry keys restore".`, b.File)
-	case counts.Escrow:
+	case fallback.Escrow:
 		p = p.addRemedy("Recover it from escrow.")
 	case b.File != "" && !source.DrillFailed:
 		p = p.addRemedy("No backup that counts has it. %s had stored it in %s, in its destination %s. "+
@@ -77,29 +84,5 @@ func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
-	return list
-}
-
-var listFull = define(Kind{Code: "list_nearly_full", severity: Warn, Plain: true,
-	link: link{"/guides/troubleshooting#a-list-is-almost-full", "Show guide"},
-	Says: "One of the cluster's lists is almost full."})
-
-// capacityProblems reports the bounded lists that will soon refuse new entries.
-func (v *Situation) capacityProblems() (list []Problem) {
-	for _, c := range v.State.Capacities() {
-		if !c.NearlyFull() {
-			continue
-		}
-		owner := "The cluster"
-		if c.Slot != "" {
-			owner = "Slot " + c.Slot
-		}
-		p := listFull.problem("", c.Slot, c.Name).withText("%s has %d %s, and can have %d.", owner, c.Used, c.Name, c.Limit).addRemedy("%s", c.WayOut)
-		if c.Used >= c.Limit {
-			p.Severity = Bad
-		}
-		list = append(list, p)
-	}
-
 	return list
 }

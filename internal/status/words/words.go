@@ -67,7 +67,7 @@ var modeWords = map[string]string{
 	"kept":        "Stored",
 }
 
-// TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package cluster
+// TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package fsm
 // is hashed into the audit log and cannot change.
 func TravelWords(p fsm.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
@@ -465,6 +465,6 @@ var backupCauses = map[catalog.Cause]string{
 // BackupCause says why one key lacks a backup. BackupAdvice continues it.
 func BackupCause(c catalog.Cause) string { return backupCauses[c] }
 
-// AllNeeded warns of n of n custodians.
+// AllNeeded is the warning for a slot whose threshold equals the number of its custodians.
 const AllNeeded = "Every custodian is needed. If one of them loses their passphrase or only card, the slot cannot be activated again, " +
 	"and its keys must come from a backup. Name more custodians than are needed."
