@@ -15,6 +15,9 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/softhsm"
 )
 
+// ownSoftHSM is not the usual name of the library, so that these daemons do not share the self-test of the others.
+const ownSoftHSM = "softhsm.so"
+
 var lineToAdd = regexp.MustCompile(`add the line "(.+)" to softhsm2.conf`)
 
 // A stand-in for SoftHSM 2.7 replaces the library under a key domain. With the settings that Keyferry writes, nothing changes.
@@ -23,7 +26,7 @@ func TestDomainAfterUpgradeOfSoftHSM(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)
-	library := filepath.Join(dir, "libsofthsm2.so")
+	library := filepath.Join(dir, ownSoftHSM)
 	conf := soft.Env["SOFTHSM2_CONF"]
 	soft.Env["CONCATENATING_MODULE"] = soft.Path
 	if err := os.Symlink(soft.Path, library); err != nil {
@@ -85,7 +88,7 @@ func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)
 	soft.Env["CONCATENATING_MODULE"] = soft.Path
-	soft.Path = filepath.Join(dir, "libsofthsm2.so")
+	soft.Path = filepath.Join(dir, ownSoftHSM)
 	installConcatenating(t, soft.Path)
 	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
 	startWith := func(line string) {
