@@ -23,6 +23,7 @@ type createKeyView struct {
 	Types         []base.Choice // that the HSMs of the slots can create
 	PIVSlots      []base.Choice
 	Replace       *issuing.PIVSlot // that was chosen, and is not free
+	Advice        string           // which type to choose
 	Warned        bool             // the chosen type has a warning, which the user must accept
 }
 
@@ -69,8 +70,11 @@ func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
 		proposed = caKeyType
 	}
-	if k.Slot != "" && offer.WarningFor(proposed) != "" {
-		proposed = cmp.Or(copyableType(offer.Types), proposed)
+
+	v.Advice = "EC P-384 suits a CA, and EC P-256 most other purposes."
+	if other := copyableType(offer.Types); k.Slot != "" && offer.WarningFor(proposed) != "" && other != "" {
+		proposed = other
+		v.Advice = "The HSM probably cannot copy or back up keys of the usual type, so another one is proposed."
 	}
 
 	for _, t := range offer.Types {
