@@ -70,7 +70,7 @@ func recordOf(m backup.Manifest) Record {
 	return r
 }
 
-// lacksKeysOf reports whether the manifest counts more keys than the record names.
+// lacksKeysOf reports whether the record does not name as many keys as the manifest counts.
 func (r Record) lacksKeysOf(m backup.Manifest) bool {
 	unnamed := 0
 	for _, p := range m.Parts {
@@ -148,7 +148,11 @@ func (c Catalog) Newest(s *fsm.State) Record {
 }
 
 // Report returns the node's report on a slot: for each of its current and former keys, the newest backup on this machine, and the
-// newest on another one. It adds an earlier one that a drill has verified after a later one had failed.
+// newest on another one. If a key has failed in a drill, it adds the older backup that a drill has verified since, because that may be
+// the only one that counts for the key (fsm.Tested.Counts).
+//
+// The report also covers backups from before the smart cards were last chosen, if the current ones still open them. The functions that
+// decide about new backups accept only the current recovery code and cards, so that such a backup is replaced.
 func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
@@ -236,6 +240,7 @@ func reportedKeys(s *fsm.State, slot string) (first, rest map[string]bool) {
 }
 
 // Lacks returns a digest of what a backup of a node would add now to the records of one destination, or "" if it would add nothing.
+// By the digest, Pace tells a new change from something that the last backup has already failed to add.
 func (c Catalog) Lacks(s *fsm.State, node string) string {
 	if !Possible(s) {
 		return ""
@@ -260,7 +265,8 @@ func (c Catalog) Lacks(s *fsm.State, node string) string {
 		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
 			counting := usable
 			since := countsSince(s, label, fp, node)
-			if since > 0 { // a drill may have verified a download
+			// After a failed drill, only backups from the verified one on count. That one may have been a download, which is in no catalog.
+			if since > 0 {
 				counting = usable.Where(func(r Record) bool { return r.Index >= since })
 			}
 			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && counting.edition(label, fp) != editionOf(h) {
@@ -287,8 +293,8 @@ func (c Catalog) edition(slot, fingerprint string) edition {
 	return edition{}
 }
 
-// Closing a slot or sealing a key keeps keys out of later backups. Before either, a local backup suffices only if no remote one is
-// possible.
+// Closing a slot, or sealing a key (making it non-extractable), keeps keys out of later backups. Before either, a local backup suffices
+// only if no remote one is possible.
 
 // Unsaved returns the keys of a slot that a backup of a node would protect better than they are now. c is the catalog of that node,
 // which the cluster does not know without a majority. remote says that the node has a destination on another machine.
