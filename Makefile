@@ -117,7 +117,7 @@ test-tools: bin/gotestsum
 	@mkdir -p $(RESULTS)
 	@$(GO) build -buildvcs=false -o bin/testrun ./internal/dev/testrun
 bin/gotestsum:
-	GOBIN="$(CURDIR)/bin" $(GO) install gotest.tools/gotestsum@v1.13.0
+	GOBIN="$(CURDIR)/bin" .ci/retry $(GO) install gotest.tools/gotestsum@v1.13.0
 
 # Memory for time. Not for the daemons, whose tests measure their memory.
 build vet staticcheck race test-short $(filter-out test-daemons,$(REST)): export GOGC := 400
@@ -373,11 +373,19 @@ assets: ## Generated-files: rebuild the font, icons and script libraries in asse
 	cd assets/vendor && npm ci --ignore-scripts && npm run vendor
 
 # Its version stays until somebody changes it: another one finds other things. .ci/run has it run beside the tests.
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+STATICCHECK_VERSION := v0.8.2
+STATICCHECK         := bin/staticcheck-$(STATICCHECK_VERSION)/staticcheck
 lint: vet staticcheck ## Start: go vet, gofmt, our rules of style, the released Go names, and staticcheck
 
-staticcheck: deps-build
-	nice -n 19 $(GO) run $(STATICCHECK) ./...
+staticcheck: deps-build $(STATICCHECK)
+	nice -n 19 $(STATICCHECK) ./...
+
+$(STATICCHECK):
+	GOBIN="$(CURDIR)/$(@D)" .ci/retry $(GO) install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+
+# .ci/run begins with this. On a machine that the tests keep busy, a download can miss its time limit.
+downloads: bin/gotestsum $(STATICCHECK)
+	.ci/retry $(GO) mod download
 
 vet: deps-build
 	nice -n 10 $(GO) vet ./...
