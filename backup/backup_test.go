@@ -233,7 +233,11 @@ func TestForeign(t *testing.T) {
 		t.Error("node2 can create a backup in the name of node1")
 	}
 
-	for name, file := range map[string]string{"it is not a tar": strings.Repeat("no backup ", 200), "is empty": "", "after its end": compressed(strings.Repeat(string(one), 2))} {
+	for name, file := range map[string]string{
+		"it is not a tar": strings.Repeat("no backup ", 200),
+		"is empty":        "",
+		"after its end":   compressed(strings.Repeat(string(one), 2)),
+	} {
 		if _, err := read([]byte(file)); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -176,7 +176,8 @@ func (c *Code) Vouch(cluster string, owner []byte) ([]byte, error) {
 }
 
 // ErrCode means that a recovery code does not open a backup.
-var ErrCode = errors.New("this recovery code does not open this backup: a character is wrong, or the backup was created with an earlier code or by another cluster")
+var ErrCode = errors.New("this recovery code does not open this backup: " +
+	"a character is wrong, or the backup was created with an earlier code or by another cluster")
 
 // ErrOwner means that the recovery code opens a backup, but does not confirm its signer.
 var ErrOwner = errors.New("this recovery code does not confirm the owner certificate in this backup: " +

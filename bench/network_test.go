@@ -80,7 +80,8 @@ func BenchmarkNetworkIdle(b *testing.B) {
 		rates = append(rates, r.networks[0].Take().Calls)
 		total += rates[len(rates)-1]
 	}
-	r.add(fmt.Sprintf("calls in each of %d seconds", len(rates)), fmt.Sprintf("mean %d, median %d, at most %d", total/len(rates), medianOf(rates), slices.Max(rates)), "", "")
+	r.add(fmt.Sprintf("calls in each of %d seconds", len(rates)),
+		fmt.Sprintf("mean %d, median %d, at most %d", total/len(rates), medianOf(rates), slices.Max(rates)), "", "")
 	t.save(b)
 }
 
@@ -317,7 +318,8 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 	await.Until(b, 5*time.Minute, "a signature", func() bool { return once() == nil })
 	took := time.Since(began)
 	t := r.networks[0].Take()
-	r.add("from a restart to the next signature of a running program", fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)), "aim 2 s", fmt.Sprintf("%.2f", took.Seconds()/2))
+	r.add("from a restart to the next signature of a running program", fmt.Sprintf("%s; own %s", ms(took), ms(t.Own)),
+		"aim 2 s", fmt.Sprintf("%.2f", took.Seconds()/2))
 	r.awaitKey(b, 0, 1, "own0")
 	r.add("from a restart until the token is listed", ms(time.Since(began)), "", "")
 

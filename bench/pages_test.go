@@ -32,11 +32,14 @@ import (
 
 // BenchmarkConsole measures the memory of an idle node, and the pages of a cluster with many keys.
 func BenchmarkConsole(b *testing.B) {
-	t := newTable("Console", "`make bench-console`. Memory: three daemons with a worker each, after 30 idle seconds, the last 20 of which count for processor time; the six processes share the program's code. "+
-		"Pages: five nodes in one process with a worker each, SoftHSM2, a slot with 5,000 P-256 key pairs and their certificates; no backups. "+
-		"A page is timed from the request to its last byte, without TLS. Before each request \"after a change\", another program changes a key's label, the node reports that, "+
-		"and a further scan of the token ends: during a scan, the page of a key waits for it. "+
-		"Computing time is that of the request's thread.")
+	t := newTable("Console",
+		"`make bench-console`. Memory: three daemons with a worker each, after 30 idle seconds, "+
+			"the last 20 of which count for processor time; the six processes share the program's code. "+
+			"Pages: five nodes in one process with a worker each, SoftHSM2, a slot with 5,000 P-256 key pairs and their certificates; no backups. "+
+			"A page is timed from the request to its last byte, without TLS. Before each request \"after a change\", "+
+			"another program changes a key's label, the node reports that, "+
+			"and a further scan of the token ends: during a scan, the page of a key waits for it. "+
+			"Computing time is that of the request's thread.")
 
 	for _, part := range []struct {
 		name string
@@ -125,7 +128,8 @@ func largePages(b *testing.B, t *table) {
 
 	for _, p := range pages {
 		changed := median(p.changed)
-		t.add("page "+cmp.Or(p.name, p.path)+", median of 3", fmt.Sprintf("after a change %s (computing %s), again %s", ms(changed.elapsed), ms(changed.computed), ms(median(p.again).elapsed)),
+		t.add("page "+cmp.Or(p.name, p.path)+", median of 3",
+			fmt.Sprintf("after a change %s (computing %s), again %s", ms(changed.elapsed), ms(changed.computed), ms(median(p.again).elapsed)),
 			"aim 100 ms", fmt.Sprintf("%.2f", changed.elapsed.Seconds()/0.1))
 	}
 }

@@ -57,7 +57,8 @@ func TestRound(t *testing.T) {
 	}
 
 	collect := func(by string) *card.Round {
-		r, err := card.Collect(t.Context(), token, lock, card.Request{Cluster: "pki", Node: "node1", By: by, Until: time.Now().Add(time.Hour), Backup: &card.Backup{Node: "node1"}})
+		r, err := card.Collect(t.Context(), token, lock,
+			card.Request{Cluster: "pki", Node: "node1", By: by, Until: time.Now().Add(time.Hour), Backup: &card.Backup{Node: "node1"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -55,7 +55,12 @@ func TestGive(t *testing.T) {
 
 		spliced := must(atDesk(other, key))
 		spliced.Shares = answer.Shares
-		for name, a := range map[string]card.Answer{"for another request": moved, "without proof": unproved, "without shares": cut, "with the shares of another answer": spliced} {
+		for name, a := range map[string]card.Answer{
+			"for another request":               moved,
+			"without proof":                     unproved,
+			"without shares":                    cut,
+			"with the shares of another answer": spliced,
+		} {
 			if _, err := take(a, "anna", time.Now()); err == nil {
 				t.Errorf("%v: an answer %s is taken", curve, name)
 			}

@@ -187,7 +187,8 @@ func TestCardSaysThatItCaches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := (hsm.Finding{What: "Notice new keys of other programs", Answer: hsm.Fails, Why: m.Unnoticed()}); want.Why == "" || !slices.Contains(p.Findings, want) {
+	if want := (hsm.Finding{What: "Notice new keys of other programs", Answer: hsm.Fails, Why: m.Unnoticed()}); want.Why == "" ||
+		!slices.Contains(p.Findings, want) {
 		t.Errorf("%+v lacks %+v", p.Findings, want)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 )
 
-// What the self-test finds out about each device: wrapping, agreement, RSA-OAEP, where it is listed CKM_RSA_AES_KEY_WRAP, identity, EC P-256, P-384 and P-521, RSA, Ed25519, AES.
+// What the self-test finds out about each device: wrapping, agreement, RSA-OAEP, where it is listed CKM_RSA_AES_KEY_WRAP,
+// identity, EC P-256, P-384 and P-521, RSA, Ed25519, AES.
 var abilities = map[string]string{
 	"luna":                           "yes yes yes yes receive receive receive receive no yes",
 	"luna, private keys may go":      "yes yes yes yes yes yes yes yes no yes",

@@ -209,7 +209,12 @@ func TestHandOn(t *testing.T) {
 					t.Fatal(err)
 				}
 
-				for i, r := range receive(t, to, hsm.Envelope{Transport: to.transport.Ref, Ephemeral: exp.Ephemeral, Context: to.context, PackageKey: packageKey}, incoming) {
+				for i, r := range receive(t, to, hsm.Envelope{
+					Transport:  to.transport.Ref,
+					Ephemeral:  exp.Ephemeral,
+					Context:    to.context,
+					PackageKey: packageKey,
+				}, incoming) {
 					if r.Err != nil {
 						t.Errorf("%s: %v", incoming[i].Kind(), r.Err)
 						continue

@@ -80,8 +80,12 @@ func TestProfiles(t *testing.T) {
 
 // A scheme that copies do not need is not why they fail.
 func TestCauseOfRefusal(t *testing.T) {
-	tested := []hsm.Ability{{Name: hsm.AgreeInside, Note: "CKR_MECHANISM_INVALID"}, {Name: hsm.WrapForRSA, OK: true}, {Name: hsm.HoldIdentity, Note: "CKR_DEVICE_ERROR"},
-		{Name: "export and import EC P-256", Only: hsm.OnlySend, Note: "CKR_ATTRIBUTE_READ_ONLY"}}
+	tested := []hsm.Ability{
+		{Name: hsm.AgreeInside, Note: "CKR_MECHANISM_INVALID"},
+		{Name: hsm.WrapForRSA, OK: true},
+		{Name: hsm.HoldIdentity, Note: "CKR_DEVICE_ERROR"},
+		{Name: "export and import EC P-256", Only: hsm.OnlySend, Note: "CKR_ATTRIBUTE_READ_ONLY"},
+	}
 	if why := hsm.Travels(tested, hsm.OnlyReceive); !strings.Contains(why, "CKR_ATTRIBUTE_READ_ONLY") {
 		t.Error(why)
 	}

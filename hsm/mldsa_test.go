@@ -145,7 +145,13 @@ func bring(t *testing.T, to receiver, file string, k hsm.Incoming) *hsm.Error {
 		t.Fatal(err)
 	}
 	k.Class, k.Type, k.Public, k.Usage, k.Extractable, k.Blob = hsm.PrivateKey, key.Public.Type, key.Public.DER(), hsm.UseSign, true, carried.Blob
-	envelope := hsm.Envelope{Transport: to.transport.Ref, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey, Scheme: to.scheme, Context: hsm.CarriedContext(to.point, carried.Ephemeral, k.Public)}
+	envelope := hsm.Envelope{
+		Transport:  to.transport.Ref,
+		Ephemeral:  carried.Ephemeral,
+		PackageKey: carried.PackageKey,
+		Scheme:     to.scheme,
+		Context:    hsm.CarriedContext(to.point, carried.Ephemeral, k.Public),
+	}
 	return receive(t, to, envelope, []hsm.Incoming{k})[0].Err
 }
 

@@ -98,7 +98,10 @@ func (p pairs) onCurve(name string, curve elliptic.Curve) {
 		change    []any
 	}{
 		{"one", "same", nil}, {"two", "same", nil}, {"three", "same", nil}, {"without ID", "", nil}, {"without ID either", "", nil}, {"alone", "alone", nil},
-		{"agrees", "agrees", agrees}, {"agrees, too", "agrees", agrees}, {"agrees alone", "agrees", agrees}, {"decrypts", "same", []any{pkcs11.CKA_SIGN, false, pkcs11.CKA_DECRYPT, true}},
+		{"agrees", "agrees", agrees},
+		{"agrees, too", "agrees", agrees},
+		{"agrees alone", "agrees", agrees},
+		{"decrypts", "same", []any{pkcs11.CKA_SIGN, false, pkcs11.CKA_DECRYPT, true}},
 	} {
 		pair := hsmtest.NewECPair(p, curve)
 		label := name + " " + c.label

@@ -235,7 +235,13 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 	}
 
 	var classes []string
-	for i, a := range receive(t, r, hsm.Envelope{Transport: r.transport.Ref, Ephemeral: exp.Ephemeral, Context: r.context, PackageKey: packageKey, Scheme: scheme}, incoming) {
+	for i, a := range receive(t, r, hsm.Envelope{
+		Transport:  r.transport.Ref,
+		Ephemeral:  exp.Ephemeral,
+		Context:    r.context,
+		PackageKey: packageKey,
+		Scheme:     scheme,
+	}, incoming) {
 		if a.Err != nil && a.Err.Code == hsm.Unsupported && incoming[i].Class == hsm.SecretKey {
 			why = append(why, unproved)
 			continue

@@ -50,7 +50,13 @@ func TestOnlyWhatIsNamed(t *testing.T) {
 				if mod.name == "NSS" {
 					label = "NSS Certificate DB"
 				}
-				r := &randomToken{T: t, Rand: mathrand.New(mathrand.NewPCG(seed+uint64(i), 0)), token: tok, other: hsmtest.NewForeign(t, cfg, label, hsmtest.Code), nss: mod.name == "NSS"}
+				r := &randomToken{
+					T:     t,
+					Rand:  mathrand.New(mathrand.NewPCG(seed+uint64(i), 0)),
+					token: tok,
+					other: hsmtest.NewForeign(t, cfg, label, hsmtest.Code),
+					nss:   mod.name == "NSS",
+				}
 				r.fill(16)
 				for range 10 {
 					r.change()
@@ -139,11 +145,23 @@ func (r *randomToken) thing() (owner string, objects []hsmtest.Object) {
 	case 8:
 		value := make([]byte, pick(r, 5, 16, 32))
 		rand.Read(value)
-		return string(value), []hsmtest.Object{{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_SECRET_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pick(r, uint(pkcs11.CKK_AES), pkcs11.CKK_GENERIC_SECRET)),
-			pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_VALUE: string(value), pkcs11.CKA_EXTRACTABLE: hsmtest.Flag(true), pkcs11.CKA_SENSITIVE: hsmtest.Flag(false)}}
+		return string(value), []hsmtest.Object{{
+			pkcs11.CKA_CLASS:       hsmtest.Number(pkcs11.CKO_SECRET_KEY),
+			pkcs11.CKA_KEY_TYPE:    hsmtest.Number(pick(r, uint(pkcs11.CKK_AES), pkcs11.CKK_GENERIC_SECRET)),
+			pkcs11.CKA_ID:          id,
+			pkcs11.CKA_LABEL:       label,
+			pkcs11.CKA_VALUE:       string(value),
+			pkcs11.CKA_EXTRACTABLE: hsmtest.Flag(true),
+			pkcs11.CKA_SENSITIVE:   hsmtest.Flag(false),
+		}}
 	case 9:
-		return "", []hsmtest.Object{{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_DATA), pkcs11.CKA_APPLICATION: r.label(), pkcs11.CKA_LABEL: label, pkcs11.CKA_VALUE: id,
-			pkcs11.CKA_PRIVATE: hsmtest.Flag(r.IntN(2) == 0)}}
+		return "", []hsmtest.Object{{
+			pkcs11.CKA_CLASS:       hsmtest.Number(pkcs11.CKO_DATA),
+			pkcs11.CKA_APPLICATION: r.label(),
+			pkcs11.CKA_LABEL:       label,
+			pkcs11.CKA_VALUE:       id,
+			pkcs11.CKA_PRIVATE:     hsmtest.Flag(r.IntN(2) == 0),
+		}}
 	}
 
 	private, public := p.Halves(id, label)
@@ -215,7 +233,8 @@ func (r *randomToken) change() {
 		done, err = r.token.DestroyKeys(r.Context(), named)
 	case "seal":
 		done, err = r.token.Seal(r.Context(), named)
-		may = []uint{pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_VALUE, pkcs11.CKA_PRIVATE_EXPONENT, pkcs11.CKA_PRIME_1, pkcs11.CKA_PRIME_2} // the rest cannot be read any more
+		// The rest cannot be read any more.
+		may = []uint{pkcs11.CKA_EXTRACTABLE, pkcs11.CKA_VALUE, pkcs11.CKA_PRIVATE_EXPONENT, pkcs11.CKA_PRIME_1, pkcs11.CKA_PRIME_2}
 	case "rename":
 		var failed *hsm.Error
 		if err := r.token.Rename(r.Context(), named[0], []byte(r.id()), r.label()); err != nil {
@@ -304,7 +323,8 @@ func (r *randomToken) belongs(h uint, o hsmtest.Object, k hsm.Key) bool {
 	if k.Class == hsm.SecretKey {
 		return o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_SECRET_KEY) && o[pkcs11.CKA_LABEL] == k.Label
 	}
-	return (len(k.Public) > 0 && r.is[h] == string(k.Public)) || (len(k.Public) == 0 && o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) && o[pkcs11.CKA_LABEL] == k.Label)
+	return (len(k.Public) > 0 && r.is[h] == string(k.Public)) ||
+		(len(k.Public) == 0 && o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) && o[pkcs11.CKA_LABEL] == k.Label)
 }
 
 // difference names the attributes in which an object is another one now.

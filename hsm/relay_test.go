@@ -38,7 +38,13 @@ func TestRelay(t *testing.T) {
 				if err != nil {
 					t.Fatal(name, scheme, to.scheme, err)
 				}
-				imp, err := nss.Import(ctx, hsm.Envelope{Transport: to.transport.Ref, Ephemeral: exp.Ephemeral, Context: to.context, PackageKey: wrapped, Scheme: to.scheme})
+				imp, err := nss.Import(ctx, hsm.Envelope{
+					Transport:  to.transport.Ref,
+					Ephemeral:  exp.Ephemeral,
+					Context:    to.context,
+					PackageKey: wrapped,
+					Scheme:     to.scheme,
+				})
 				if err != nil {
 					t.Fatal(name, scheme, to.scheme, err)
 				}

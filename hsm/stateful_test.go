@@ -33,7 +33,8 @@ func TestStatefulKeysStay(t *testing.T) {
 	cfg.Env["STATEFUL_MODULE"] = cfg.Path
 	cfg.Env["STATEFUL_LOG"] = log
 	cfg.Path = filepath.Join(dir, "stateful.so")
-	if out, err := exec.Command(hsmtest.Tool(t, "gcc"), "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", cfg.Path, "testdata/stateful.c", "-ldl").CombinedOutput(); err != nil {
+	if out, err := exec.Command(hsmtest.Tool(t, "gcc"), "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", cfg.Path, "testdata/stateful.c", "-ldl").
+		CombinedOutput(); err != nil {
 		t.Fatalf("gcc: %v\n%s", err, out)
 	}
 

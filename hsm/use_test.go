@@ -68,7 +68,8 @@ func TestDecrypt(t *testing.T) {
 				//lint:ignore SA1019 programs still send it
 				ciphertext, err := rsa.EncryptPKCS1v15(rand.Reader, public.(*rsa.PublicKey), plain)
 				if m.Mechanism == hsm.RSAOAEP {
-					ciphertext, err = rsa.EncryptOAEPWithOptions(rand.Reader, public.(*rsa.PublicKey), plain, &rsa.OAEPOptions{Hash: m.Hash, MGFHash: m.MGFHash, Label: m.Label})
+					ciphertext, err = rsa.EncryptOAEPWithOptions(rand.Reader, public.(*rsa.PublicKey), plain,
+						&rsa.OAEPOptions{Hash: m.Hash, MGFHash: m.MGFHash, Label: m.Label})
 				}
 				if err != nil {
 					t.Fatal(err)

@@ -74,7 +74,13 @@ func TestWhole(t *testing.T) {
 		t.Errorf("%d objects stayed that were needed for a moment", len(ids))
 	}
 
-	if _, err := tok.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte(hsm.Temporary), Label: hsm.Temporary, Usage: hsm.UseSign}); err != nil {
+	if _, err := tok.Generate(t.Context(), hsm.KeySpec{
+		Type:  "EC",
+		Curve: "P-256",
+		ID:    []byte(hsm.Temporary),
+		Label: hsm.Temporary,
+		Usage: hsm.UseSign,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if len(left()) == 0 {

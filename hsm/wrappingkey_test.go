@@ -34,7 +34,14 @@ func (y preparedYubiHSM) choose(t *testing.T) (hsm.WrappingKey, error) {
 }
 
 func (y preparedYubiHSM) create(t *testing.T, id string, extractable bool) hsm.Key {
-	return need(y.tok.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte(id), Label: "first", Usage: hsm.UseSign, Extractable: extractable}))(t)
+	return need(y.tok.Generate(t.Context(), hsm.KeySpec{
+		Type:        "EC",
+		Curve:       "P-256",
+		ID:          []byte(id),
+		Label:       "first",
+		Usage:       hsm.UseSign,
+		Extractable: extractable,
+	}))(t)
 }
 
 func (y preparedYubiHSM) send(t *testing.T, under hsm.WrappingKey, k hsm.Key) (hsm.Incoming, error) {

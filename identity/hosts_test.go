@@ -93,7 +93,8 @@ func TestHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		out, err := exec.Command(openssl, "verify", "-x509_strict", "-CAfile", filepath.Join(dir, "poc"), "-untrusted", filepath.Join(dir, "pic"), "-purpose", "sslserver", file).CombinedOutput()
+		out, err := exec.Command(openssl, "verify", "-x509_strict", "-CAfile", filepath.Join(dir, "poc"),
+			"-untrusted", filepath.Join(dir, "pic"), "-purpose", "sslserver", file).CombinedOutput()
 		if (err == nil) != c.ok {
 			t.Errorf("%v, as openssl sees it: %v\n%s", c.hosts, err, out)
 		}
@@ -153,7 +154,9 @@ func TestRequestedHosts(t *testing.T) {
 		t.Errorf("openssl req: %v\n%s", err, out)
 	}
 
-	for _, hosts := range [][]string{{""}, {"*.example.org"}, {"a b"}, {".org"}, {"x."}, {"fe80::1%eth0"}, {strings.Repeat("a.", 200) + "b"}, slices.Repeat([]string{"a"}, maxHosts+1)} {
+	for _, hosts := range [][]string{
+		{""}, {"*.example.org"}, {"a b"}, {".org"}, {"x."}, {"fe80::1%eth0"}, {strings.Repeat("a.", 200) + "b"}, slices.Repeat([]string{"a"}, maxHosts+1),
+	} {
 		der, err := NodeRequest("node2", "0123abcd", key, hosts)
 		if err != nil {
 			t.Fatal(err)

@@ -128,9 +128,13 @@ func TestSavedCertificates(t *testing.T) {
 		"PKCS #7":                s.openssl(t, "crl2pkcs7", "-nocrl", "-certfile", "chain.pem"),
 		"PKCS #7 in DER":         s.openssl(t, "crl2pkcs7", "-nocrl", "-certfile", "chain.pem", "-outform", "DER"),
 		"PKCS #7 with its text":  s.openssl(t, "pkcs7", "-print_certs", "-in", s.file(t, "p7", s.openssl(t, "crl2pkcs7", "-nocrl", "-certfile", "chain.pem"))),
-		"PKCS #7 in BER":         s.openssl(t, "cms", "-sign", "-stream", "-nodetach", "-binary", "-signer", "pic.pem", "-inkey", "key.pem", "-in", "poc.pem", "-outform", "DER"),
-		"with its request":       append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: s.csr}), s.chain...),
-		"certutil -encode":       pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.openssl(t, "crl2pkcs7", "-nocrl", "-certfile", "pic.pem", "-outform", "DER")}),
+		"PKCS #7 in BER": s.openssl(t, "cms", "-sign", "-stream", "-nodetach", "-binary", "-signer", "pic.pem",
+			"-inkey", "key.pem", "-in", "poc.pem", "-outform", "DER"),
+		"with its request": append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: s.csr}), s.chain...),
+		"certutil -encode": pem.EncodeToMemory(&pem.Block{
+			Type:  "CERTIFICATE",
+			Bytes: s.openssl(t, "crl2pkcs7", "-nocrl", "-certfile", "pic.pem", "-outform", "DER"),
+		}),
 	} {
 		files[name] = b
 	}
@@ -142,7 +146,9 @@ func TestSavedCertificates(t *testing.T) {
 		}
 	}
 
-	for _, name := range []string{"PKCS #7", "PKCS #7 in DER", "two in DER", "DER in two lines", "DER, then PEM", "PEM, then DER", "quoted in a mail", "UTF-16, big-endian"} {
+	for _, name := range []string{
+		"PKCS #7", "PKCS #7 in DER", "two in DER", "DER in two lines", "DER, then PEM", "PEM, then DER", "quoted in a mail", "UTF-16, big-endian",
+	} {
 		if chain, _ := DecodeChain(files[name]); len(chain) != 2 {
 			t.Errorf("%s: %d certificates of 2", name, len(chain))
 		}

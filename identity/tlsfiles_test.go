@@ -54,7 +54,13 @@ func TestTLSFiles(t *testing.T) {
 
 	want := x509.NewCertPool()
 	want.AddCert(cert)
-	for name, b := range map[string][]byte{"PEM": text, "byte-order mark": append([]byte("\xef\xbb\xbf"), text...), "UTF-16": wide, "DER": der, "with its key": append(keyText, text...)} {
+	for name, b := range map[string][]byte{
+		"PEM":             text,
+		"byte-order mark": append([]byte("\xef\xbb\xbf"), text...),
+		"UTF-16":          wide,
+		"DER":             der,
+		"with its key":    append(keyText, text...),
+	} {
 		if pool, err := Authorities(file(b)); err != nil || !pool.Equal(want) {
 			t.Errorf("authorities, %s: %v", name, err)
 		}

@@ -56,7 +56,13 @@ func TestNamedAdminToken(t *testing.T) {
 			if !m.Identity.Open() {
 				t.Error("the admin token is not open after a restart")
 			}
-			if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Module: name, Serial: token.Serial, Mode: slots.Kept, Code: []byte(device.Code)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "identity") {
+			if err := m.Slots.Create(t.Context(), console, slots.NewSlot{
+				Label:  "CA",
+				Module: name,
+				Serial: token.Serial,
+				Mode:   slots.Kept,
+				Code:   []byte(device.Code),
+			}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "identity") {
 				t.Errorf("the admin token as a slot: %v", err)
 			}
 		})

@@ -32,7 +32,7 @@ func (id *Identity) Trouble() error {
 	return id.trouble
 }
 
-// Open tells whether the admin token is open.
+// Open reports whether the admin token is open.
 func (id *Identity) Open() bool {
 	admin, err := id.adminToken()
 	if err != nil {

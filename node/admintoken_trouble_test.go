@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-// restartModule has a node look at its HSM anew, as after the device was plugged in.
+// restartModule has a node look at its HSM again, as after the device was plugged in.
 func restartModule(t *testing.T, m *Member) {
 	t.Helper()
 	if err := m.node.runningModules()[0].Restart(t.Context()); err != nil {
@@ -24,7 +24,7 @@ func restartModule(t *testing.T, m *Member) {
 }
 
 // TestAdminCodeChanged: a node notices that another program has changed the code of its admin token, does not try the old one again
-// by itself, and works again with the current one.
+// automatically, and works again with the current one.
 func TestAdminCodeChanged(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]

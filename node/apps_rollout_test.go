@@ -37,7 +37,8 @@ func TestRestartsTakeTurns(t *testing.T) {
 	}
 
 	one := members[0]
-	if err := one.Apps.Put(t.Context(), console, fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
+	if err := one.Apps.Put(t.Context(), console,
+		fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
 		t.Fatal(err)
 	}
 

@@ -52,7 +52,14 @@ func TestDrill(t *testing.T) {
 	b := members[1]
 	newSlot(t, members[:1], "demo", fsm.Generated)
 	newKey(t, a, "demo", ecKey("ca-2026"))
-	newKey(t, a, "demo", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "data", Usage: hsm.UseEncrypt | hsm.UseDecrypt | hsm.UseSign | hsm.UseVerify, Extractable: true})
+	newKey(t, a, "demo", hsm.KeySpec{
+		Type:        "AES",
+		Bits:        256,
+		ID:          []byte("aes"),
+		Label:       "data",
+		Usage:       hsm.UseEncrypt | hsm.UseDecrypt | hsm.UseSign | hsm.UseVerify,
+		Extractable: true,
+	})
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, a, "demo", fixed)
@@ -78,7 +85,8 @@ func TestDrill(t *testing.T) {
 
 	id := strings.TrimPrefix(job.Object, "drill/")
 	nodetest.Eventually(t, "all know of the drill", func() bool { return len(a.State().Backup.Drills) == 1 })
-	if d := a.State().Backup.Drills[0]; d.ID != id || d.Node != "node2" || d.From != "node1" || d.Proved != 2 || d.OpenedOnly != 2 || d.Failed != 0 || d.Absent != 1 || d.By != console.String() {
+	if d := a.State().Backup.Drills[0]; d.ID != id || d.Node != "node2" || d.From != "node1" || d.Proved != 2 ||
+		d.OpenedOnly != 2 || d.Failed != 0 || d.Absent != 1 || d.By != console.String() {
 		t.Errorf("the cluster knows %+v", d)
 	}
 

@@ -78,7 +78,8 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 
 	c := &rsaCluster{members: members, devices: members[:len(hsms)], soft: members[len(hsms)], prints: map[string]string{}}
 	for i, m := range c.devices {
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
+		if err := m.Slots.Create(t.Context(), console,
+			NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -279,7 +280,8 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 	})
 
 	step("escrow for an RSA key", func(t *testing.T) {
-		if _, err := last.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "pki", Label: "never"}); last != first && (!acts.IsRefusal(err) || !strings.Contains(err.Error(), "another HSM")) {
+		if _, err := last.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "pki", Label: "never"}); last != first &&
+			(!acts.IsRefusal(err) || !strings.Contains(err.Error(), "another HSM")) {
 			t.Errorf("a master escrow key where RSA-OAEP does not exist on its own: %v", err)
 		}
 		master(t, first, "by RSA", "RSA 3072")
@@ -298,7 +300,14 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		listed.Wrapped, _ = json.Marshal(fields)
 		listed.SHA256 = acts.DigestHex(listed.Wrapped)
 		listed.Checks = nil
-		act := acts.Act{Actor: console, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/pki", Key: fsm.ActKey{Fingerprint: fp, Label: label}, Escrow: listed.Master}
+		act := acts.Act{
+			Actor:      console,
+			Permission: fsm.MayManageKeys,
+			Name:       "escrow.take",
+			Object:     "slot/pki",
+			Key:        fsm.ActKey{Fingerprint: fp, Label: label},
+			Escrow:     listed.Master,
+		}
 		must(t, c.soft.host.Acts.Do(ctx, act, func() error {
 			_, err := c.soft.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: fp, Escrowed: listed}, console)
 			return err

@@ -341,7 +341,12 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 	}
 
 	m := newCluster(t, 1, withBackups(t.TempDir()), func(c *Config) {
-		c.Backups = slices.Insert(c.Backups, 0, backups.Target{Name: "away", SFTP: "sftp://backup@" + silent.Addr().String() + "/", KeyFile: key, HostKey: string(ssh.MarshalAuthorizedKey(public))})
+		c.Backups = slices.Insert(c.Backups, 0, backups.Target{
+			Name:    "away",
+			SFTP:    "sftp://backup@" + silent.Addr().String() + "/",
+			KeyFile: key,
+			HostKey: string(ssh.MarshalAuthorizedKey(public)),
+		})
 	})[0]
 
 	recoveryCode(t, m)
@@ -350,7 +355,8 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 		return len(runs) == 2 && runs[0].Good.IsZero() && !runs[1].Good.IsZero()
 	})
 
-	if _, err := m.Backups.Run(t.Context(), console); err == nil || !strings.Contains(err.Error(), "away") || !strings.Contains(err.Error(), "still does not answer") {
+	if _, err := m.Backups.Run(t.Context(), console); err == nil || !strings.Contains(err.Error(), "away") ||
+		!strings.Contains(err.Error(), "still does not answer") {
 		t.Errorf("while it hangs: %v", err)
 	}
 }

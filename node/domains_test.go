@@ -170,7 +170,8 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 
 	nodetest.CatchUp(t, a, late)
 	newDomain(t, late)
-	if _, err := tokenIn(t, late, vault).Generate(t.Context(), ecKey("early")); !errors.Is(err, hsm.NoDomainKey) || !late.State().Slots[vault].OutsideDomain("node4") {
+	if _, err := tokenIn(t, late, vault).Generate(t.Context(), ecKey("early")); !errors.Is(err, hsm.NoDomainKey) ||
+		!late.State().Slots[vault].OutsideDomain("node4") {
 		t.Fatalf("a later node is in the domain without the recovery code: %v", err)
 	}
 
@@ -237,14 +238,16 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	}
 
 	nodetest.CatchUp(t, a, b)
-	if until := first.Domain.Created.Add(domains.OfferLife); !strings.Contains(first.Offer, until.UTC().Format("15:04")) || a.State().DomainOfferWords(vault, until) != "" {
+	if until := first.Domain.Created.Add(domains.OfferLife); !strings.Contains(first.Offer, until.UTC().Format("15:04")) ||
+		a.State().DomainOfferWords(vault, until) != "" {
 		t.Errorf("the time for joining: %q", first.Offer)
 	}
 	if v := hold(t, b, domains.Join, "", pin); v.Offer != "" {
 		t.Errorf("after all have joined: %q", v.Offer)
 	}
 
-	foreign, err := tokenIn(t, b, vault).In("").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{7}, Label: "foreign", Usage: hsm.UseSign, Extractable: true})
+	foreign, err := tokenIn(t, b, vault).In("").
+		Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{7}, Label: "foreign", Usage: hsm.UseSign, Extractable: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,14 @@ func TestUselessCopies(t *testing.T) {
 	// Nobody can check a copy while the slot is closed, so it does not count.
 	must(b.Slots.Deactivate(ctx, console, "vault"))
 	for _, c := range cases {
-		act := acts.Act{Actor: console, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/" + c.listed.Slot, Key: fsm.ActKey{Fingerprint: c.fp, Label: c.label}, Escrow: root.Master}
+		act := acts.Act{
+			Actor:      console,
+			Permission: fsm.MayManageKeys,
+			Name:       "escrow.take",
+			Object:     "slot/" + c.listed.Slot,
+			Key:        fsm.ActKey{Fingerprint: c.fp, Label: c.label},
+			Escrow:     root.Master,
+		}
 		must(a.host.Acts.Do(ctx, act, func() error {
 			_, err := a.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
 			return err
@@ -121,7 +128,8 @@ func TestUselessCopies(t *testing.T) {
 	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
-	if _, err := recovered(t, a, carl, escrow.Recovery{Key: "disguised", Slot: "test"}, vera); err == nil || !strings.Contains(err.Error(), "cannot be recovered: the copy for escrow failed its test") {
+	if _, err := recovered(t, a, carl, escrow.Recovery{Key: "disguised", Slot: "test"}, vera); err == nil ||
+		!strings.Contains(err.Error(), "cannot be recovered: the copy for escrow failed its test") {
 		t.Errorf("a disguised copy is handed on: %v", err)
 	}
 

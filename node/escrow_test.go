@@ -67,7 +67,11 @@ func signs(t *testing.T, token *hsm.Token, label string) {
 		}
 
 		dir := t.TempDir()
-		for name, b := range map[string][]byte{"text": text, "signature": signature, "public.pem": pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: k.Public})} {
+		for name, b := range map[string][]byte{
+			"text":       text,
+			"signature":  signature,
+			"public.pem": pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: k.Public}),
+		} {
 			if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -65,7 +65,8 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 	nodetest.Eventually(t, "node2 knows that the listing is incomplete", func() bool {
 		return slices.Equal(catalog.Of(members[1].State()).Incomplete, []catalog.Listing{{Slot: "zones", Node: "node1"}})
 	})
-	if tested := need(one.Modules.SlotTest("zones"))(t).Abilities; !slices.ContainsFunc(tested, func(a hsm.Ability) bool { return a.Name == "list all objects" && !a.OK }) {
+	if tested := need(one.Modules.SlotTest("zones"))(t).Abilities; !slices.ContainsFunc(tested,
+		func(a hsm.Ability) bool { return a.Name == "list all objects" && !a.OK }) {
 		t.Errorf("the test of the slot does not say so: %+v", tested)
 	}
 

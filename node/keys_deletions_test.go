@@ -155,7 +155,8 @@ func TestDeletionsFollow(t *testing.T) {
 		}
 
 		for _, k := range r.members[1].Keys.Coverage() {
-			if k.Key.Fingerprint == old && (!k.Leaves() || !slices.Equal(k.Deletion.On, []string{"node2", "node3"}) || k.Lacks() || !strings.Contains(k.Reasons["node1"], "deleted on node1 at")) {
+			if k.Key.Fingerprint == old && (!k.Leaves() || !slices.Equal(k.Deletion.On, []string{"node2", "node3"}) ||
+				k.Lacks() || !strings.Contains(k.Reasons["node1"], "deleted on node1 at")) {
 				t.Errorf("coverage says %+v, %v", k.Deletion, k.Reasons)
 			}
 		}

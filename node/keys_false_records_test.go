@@ -57,7 +57,16 @@ func TestFalseRecords(t *testing.T) {
 	}
 
 	for id, digest := range digests {
-		p := fsm.Package{ID: id, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made[id])}, SHA256: digest, Size: first.Size, Expires: time.Now().Add(time.Hour), Auto: true}
+		p := fsm.Package{
+			ID:        id,
+			Slot:      "demo",
+			Receivers: []string{"node2"},
+			Keys:      []string{keyforms.Fingerprint(made[id])},
+			SHA256:    digest,
+			Size:      first.Size,
+			Expires:   time.Now().Add(time.Hour),
+			Auto:      true,
+		}
 		if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: p}, a.self()); err != nil {
 			t.Fatal(err)
 		}

@@ -57,13 +57,19 @@ func TestKeylessCertificates(t *testing.T) {
 	pair := hsmtest.NewECPair(t, elliptic.P256())
 	private, _ := pair.Halves("own", "own")
 	partner := anchor("partner")
-	for _, o := range []hsmtest.Object{private.With(pkcs11.CKA_EXTRACTABLE, false), pair.Certificate(t, "own", "own"), pair.Certificate(t, "old", "old"), partner} {
+	for _, o := range []hsmtest.Object{
+		private.With(pkcs11.CKA_EXTRACTABLE, false),
+		pair.Certificate(t, "own", "own"),
+		pair.Certificate(t, "old", "old"),
+		partner,
+	} {
 		one.Create(o)
 	}
 
 	becomes("partner", "present, missing: the slot is not set to copy")
 	becomes("old", "present, missing: it is from a key of this slot")
-	if list := keysync.KeylessCertificates(members[1].State(), "trust", members[1].Peers.Seen); len(list) != 2 || list[1].Subject != "CN=test" || onTwo("partner") != nil {
+	if list := keysync.KeylessCertificates(members[1].State(), "trust", members[1].Peers.Seen); len(list) != 2 ||
+		list[1].Subject != "CN=test" || onTwo("partner") != nil {
 		t.Fatalf("by default: %+v; on node2: %v", list, onTwo("partner") != nil)
 	}
 	if err := members[1].Peers.Get(t.Context(), "node1", keysync.CertificatesPath+"trust", func(io.Reader) error { return nil }); err == nil {

@@ -86,7 +86,8 @@ func TestMLDSAEveryWay(t *testing.T) {
 	})
 
 	for i, module := range []string{"nss", "nss", "nss", "softhsm"} {
-		if err := c.members[i].Slots.Create(t.Context(), console, slots.NewSlot{Label: "pq", Module: module, Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
+		if err := c.members[i].Slots.Create(t.Context(), console,
+			slots.NewSlot{Label: "pq", Module: module, Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -165,7 +166,8 @@ func (c pqCluster) certificates(t *testing.T) {
 
 	issue(root, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}})
 	issue(ca, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, IssuerSlot: "pq", IssuerKey: root})
-	request, err := a.Issuing.Request(t.Context(), console, "pq", server, issuing.Wanted{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
+	request, err := a.Issuing.Request(t.Context(), console,
+		"pq", server, issuing.Wanted{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -245,7 +247,8 @@ func (c pqCluster) signatures(t *testing.T) {
 	c.write(t, "message", message)
 
 	for label := range c.keys {
-		made, err := m.Signing.Sign(t.Context(), credential, signing.Request{Key: label, Mechanism: signing.MLDSA, Message: base64.StdEncoding.EncodeToString(message)})
+		made, err := m.Signing.Sign(t.Context(), credential,
+			signing.Request{Key: label, Mechanism: signing.MLDSA, Message: base64.StdEncoding.EncodeToString(message)})
 		public, other := m.Signing.Public(t.Context(), credential, label)
 		if err := errors.Join(err, other); err != nil {
 			t.Fatal(err)
@@ -269,7 +272,8 @@ func (c pqCluster) backup(t *testing.T) {
 	}
 
 	nodetest.CatchUp(t, a, c.members[3])
-	if _, err := drill(t, c.members[3], file, code); err == nil || !strings.Contains(err.Error(), "known to have that type") || len(c.members[3].State().Backup.Drills) != 1 {
+	if _, err := drill(t, c.members[3], file, code); err == nil || !strings.Contains(err.Error(), "known to have that type") ||
+		len(c.members[3].State().Backup.Drills) != 1 {
 		t.Errorf("a drill on a node without ML-DSA: %v", err)
 	}
 
@@ -300,7 +304,8 @@ func (c pqCluster) backup(t *testing.T) {
 func (c pqCluster) escrow(t *testing.T) {
 	a := c.members[0]
 	fp := c.keys["server"]
-	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
+	if err := a.Slots.Create(t.Context(), console,
+		slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -312,7 +317,8 @@ func (c pqCluster) escrow(t *testing.T) {
 	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow"})
-	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil), a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
+	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil),
+		a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
 		t.Fatal(err)
 	}
 

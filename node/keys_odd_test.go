@@ -79,9 +79,23 @@ func TestAnyObjectsAreReported(t *testing.T) {
 
 		var o hsm.Objects
 		for range 200 {
-			k := hsm.Key{Class: []hsm.Class{hsm.PrivateKey, hsm.SecretKey}[r.IntN(2)], Type: []string{"EC", "RSA", "0x80000001", "generic"}[r.IntN(4)], Curve: string(some()), Bits: r.Int() >> r.IntN(64),
-				ID: some(), Label: string(some()), Alias: string(some()), Public: some(), Check: some(), Subject: some(), Usage: hsm.Usage(r.Uint32()), PublicUsage: hsm.Usage(r.Uint32()),
-				PublicObject: r.IntN(2) == 0, Extractable: r.IntN(2) == 0, Mechanisms: make([]uint32, r.IntN(100))}
+			k := hsm.Key{
+				Class:        []hsm.Class{hsm.PrivateKey, hsm.SecretKey}[r.IntN(2)],
+				Type:         []string{"EC", "RSA", "0x80000001", "generic"}[r.IntN(4)],
+				Curve:        string(some()),
+				Bits:         r.Int() >> r.IntN(64),
+				ID:           some(),
+				Label:        string(some()),
+				Alias:        string(some()),
+				Public:       some(),
+				Check:        some(),
+				Subject:      some(),
+				Usage:        hsm.Usage(r.Uint32()),
+				PublicUsage:  hsm.Usage(r.Uint32()),
+				PublicObject: r.IntN(2) == 0,
+				Extractable:  r.IntN(2) == 0,
+				Mechanisms:   make([]uint32, r.IntN(100)),
+			}
 			o.Keys = append(o.Keys, k)
 			for range r.IntN(30) {
 				o.Certificates = append(o.Certificates, hsm.Certificate{ID: k.ID, DER: some()})

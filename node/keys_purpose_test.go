@@ -53,7 +53,15 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 func versionOne(t *testing.T, token *hsm.Token, key hsm.Key) *certs.Certificate {
 	t.Helper()
 	name := certs.Name{}.With(certs.CommonName, key.Label)
-	c := &certs.Certificate{Version: 1, Serial: big.NewInt(1), Issuer: name, Subject: name, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0), PublicKey: key.Public}
+	c := &certs.Certificate{
+		Version:   1,
+		Serial:    big.NewInt(1),
+		Issuer:    name,
+		Subject:   name,
+		NotBefore: time.Now(),
+		NotAfter:  time.Now().AddDate(1, 0, 0),
+		PublicKey: key.Public,
+	}
 	signer, err := token.Signer(key)
 	if err == nil {
 		c.Algorithm, err = certs.ChooseAlgorithm(key.Public, nil)

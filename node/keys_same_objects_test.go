@@ -85,7 +85,13 @@ func (p *programs) authority(name string) {
 	if p.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		p.t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
+	template := &x509.Certificate{
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: name},
+		NotAfter:              time.Now().Add(time.Hour),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, p.key.Public(), p.key)
 	if err != nil {
 		p.t.Fatal(err)
@@ -187,7 +193,9 @@ func (p *programs) objects(on int, without ...string) []string {
 		}
 		var text []string
 		for _, a := range slices.Sorted(maps.Keys(o)) {
-			if !slices.Contains([]uint{pkcs11.CKA_LOCAL, pkcs11.CKA_NEVER_EXTRACTABLE, pkcs11.CKA_ALWAYS_SENSITIVE, pkcs11.CKA_ISSUER, pkcs11.CKA_SERIAL_NUMBER, pkcs11.CKA_SUBJECT}, a) {
+			if !slices.Contains([]uint{
+				pkcs11.CKA_LOCAL, pkcs11.CKA_NEVER_EXTRACTABLE, pkcs11.CKA_ALWAYS_SENSITIVE, pkcs11.CKA_ISSUER, pkcs11.CKA_SERIAL_NUMBER, pkcs11.CKA_SUBJECT,
+			}, a) {
 				text = append(text, fmt.Sprintf("%x=%q", a, o[a]))
 			}
 		}

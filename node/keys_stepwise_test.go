@@ -253,7 +253,12 @@ func TestCopyHasCurrentUsage(t *testing.T) {
 		pkcs11.CKA_SENSITIVE: true, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_ENCRYPT: true, pkcs11.CKA_DERIVE: false})
 	p.report(0)
 	for n := range 260 {
-		p.others[0].CreateFrom(hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_CLASS: pkcs11.CKO_DATA, pkcs11.CKA_PRIVATE: false, pkcs11.CKA_LABEL: fmt.Sprint(n)})
+		p.others[0].CreateFrom(hsmtest.Template{
+			pkcs11.CKA_TOKEN:   true,
+			pkcs11.CKA_CLASS:   pkcs11.CKO_DATA,
+			pkcs11.CKA_PRIVATE: false,
+			pkcs11.CKA_LABEL:   fmt.Sprint(n),
+		})
 	}
 
 	time.Sleep(time.Second) // a new object is read again after that time

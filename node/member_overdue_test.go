@@ -34,7 +34,8 @@ func TestKeysOverdue(t *testing.T) {
 
 	for _, m := range members {
 		nodetest.Eventually(t, m.Name()+" knows that the keys of node2 cannot be listed", func() bool { return len(late(m)) > 0 })
-		if o := late(m)[0]; len(late(m)) != 1 || o.What != acts.DueKeys || o.Name != "demo" || o.Cause != acts.CauseHSM || !strings.Contains(o.Why, "FUNCTION_FAILED") || time.Since(o.Since) < overdueAfter {
+		if o := late(m)[0]; len(late(m)) != 1 || o.What != acts.DueKeys || o.Name != "demo" || o.Cause != acts.CauseHSM ||
+			!strings.Contains(o.Why, "FUNCTION_FAILED") || time.Since(o.Since) < overdueAfter {
 			t.Errorf("%s says %+v", m.Name(), late(m))
 		}
 	}
@@ -73,7 +74,9 @@ func testOverdue(t *testing.T) {
 	time.Sleep(overdueAfter)
 	m.host.Overdue.Tried(acts.DueKeys, "a", errors.New("still no answer"))
 	m.host.Overdue.Tried(acts.DueKeys, "b", context.Canceled)
-	if got, want := told(), []string{"audit  node disk full", "keys a hsm still no answer", "keys b cluster odd", "slot there majority nobody leads"}; !slices.Equal(got, want) {
+	if got, want := told(), []string{
+		"audit  node disk full", "keys a hsm still no answer", "keys b cluster odd", "slot there majority nobody leads",
+	}; !slices.Equal(got, want) {
 		t.Errorf("later: %q, want %q", got, want)
 	}
 

@@ -77,7 +77,8 @@ func TestMLDSARootOnOpenCryptoki(t *testing.T) {
 	travellers(t, nss.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
 	waitFor(t, nss.Member, "root", ock.Name(), coverage.Present)
 
-	request := openssl("req", "-new", "-quiet", "-newkey", "ML-DSA-44", "-noenc", "-keyout", "www.key", "-subj", "/CN=www.example.com", "-addext", "subjectAltName=DNS:www.example.com")
+	request := openssl("req", "-new", "-quiet", "-newkey", "ML-DSA-44", "-noenc", "-keyout", "www.key", "-subj",
+		"/CN=www.example.com", "-addext", "subjectAltName=DNS:www.example.com")
 	issued, err := ock.Issuing.Sign(t.Context(), console, rigSlot, string(root), []byte(request), 30)
 	if err != nil {
 		t.Fatal(err)

@@ -29,13 +29,20 @@ func TestKeyLimits(t *testing.T) {
 	device, with := besides(t, "luna", &token, &tool)
 	m := newCluster(t, 1, with)[0]
 	ctx := t.Context()
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{
+		Label:  "CA",
+		Module: "luna",
+		Serial: token.Serial,
+		Mode:   fsm.Manual,
+		Code:   []byte(device.Code),
+	}); err != nil {
 		t.Fatal(err)
 	}
 
 	m.Modules.Test(ctx)
 	limits := m.Modules.KeyLimits()
-	if len(limits) != 1 || limits[0].Way != hsm.OnlySend || limits[0].Slot != "CA" || !strings.Contains(limits[0].Why, "CKR_KEY_NOT_WRAPPABLE") || !strings.Contains(limits[0].Remedy, "partition policy 1") {
+	if len(limits) != 1 || limits[0].Way != hsm.OnlySend || limits[0].Slot != "CA" ||
+		!strings.Contains(limits[0].Why, "CKR_KEY_NOT_WRAPPABLE") || !strings.Contains(limits[0].Remedy, "partition policy 1") {
 		t.Fatalf("%+v", limits)
 	}
 
@@ -76,12 +83,19 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 	})[0]
 
 	ctx := t.Context()
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}); err != nil {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{
+		Label:  "CA",
+		Module: "luna",
+		Serial: token.Serial,
+		Mode:   fsm.Manual,
+		Code:   []byte(device.Code),
+	}); err != nil {
 		t.Fatal(err)
 	}
 
 	m.Modules.Test(ctx)
-	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends != coverage.Untested || w.Opens != coverage.Untested || m.Modules.Unfinished()["CA"] != "it is full" {
+	if w := m.Modules.Wrapping(ctx, "luna", token.Serial); w.Sends != coverage.Untested || w.Opens != coverage.Untested ||
+		m.Modules.Unfinished()["CA"] != "it is full" {
 		t.Errorf("%+v, %q", w, m.Modules.Unfinished())
 	}
 

@@ -147,7 +147,10 @@ func TestWhichHSMs(t *testing.T) {
 	t.Parallel()
 	guide := hsmtest.Passage{Path: "../docs/reference/which-hsms.md", By: "make docs and make test-devices UPDATE=1"}
 	written := slices.Collect(strings.Lines(guide.Text(t)))
-	lines := []string{"| HSM | tested | create tokens | node identity | create keys | receive keys | send keys | back up keys | key domains |\n", "|---|---|---|---|---|---|---|---|---|\n"}
+	lines := []string{
+		"| HSM | tested | create tokens | node identity | create keys | receive keys | send keys | back up keys | key domains |\n",
+		"|---|---|---|---|---|---|---|---|---|\n",
+	}
 
 	rows := make([]string, len(tableRows))
 	t.Run("row", func(t *testing.T) {

@@ -35,7 +35,8 @@ func vendors(t *testing.T, label string, makers ...string) []*Member {
 
 	for _, m := range members {
 		d := devices[m.Name()]
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
+		if err := m.Slots.Create(t.Context(), console,
+			NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -159,7 +159,13 @@ func newJavaCA(t *testing.T) *javaCA {
 		t.Fatal(err)
 	}
 
-	root := &x509.Certificate{Subject: pkix.Name{CommonName: "Root"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0), IsCA: true, BasicConstraintsValid: true}
+	root := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: "Root"},
+		NotBefore:             time.Now(),
+		NotAfter:              time.Now().AddDate(1, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, root, root, key.Public(), key)
 	if err == nil {
 		root, err = x509.ParseCertificate(der)

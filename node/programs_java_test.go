@@ -153,11 +153,14 @@ func newJava(t *testing.T, m *Member, slot string) java {
 		j.env = append(j.env, k+"="+v)
 	}
 	config := filepath.Join(t.TempDir(), "pkcs11.cfg")
-	text := fmt.Sprintf("name = %s\nlibrary = %s\nslot = %d\nattributes(*, CKO_PRIVATE_KEY, *) = {\n  CKA_EXTRACTABLE = true\n  CKA_SENSITIVE = true\n}\n", m.Name(), module.Path, slotID(t, m, slot))
+	text := fmt.Sprintf("name = %s\nlibrary = %s\nslot = %d\nattributes(*, CKO_PRIVATE_KEY, *) = {\n  CKA_EXTRACTABLE = true\n  CKA_SENSITIVE = true\n}\n",
+		m.Name(), module.Path, slotID(t, m, slot))
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	j.store = []string{"-keystore", "NONE", "-storetype", "PKCS11", "-storepass:env", "PIN", "-providerClass", "sun.security.pkcs11.SunPKCS11", "-providerArg", config}
+	j.store = []string{
+		"-keystore", "NONE", "-storetype", "PKCS11", "-storepass:env", "PIN", "-providerClass", "sun.security.pkcs11.SunPKCS11", "-providerArg", config,
+	}
 	return j
 }
 

@@ -80,7 +80,8 @@ func newEnforcer(t testing.TB, module ModuleConfig) enforcer {
 		}
 	}
 
-	database := exec.Command(hsmtest.Tool(t, "sqlite3"), filepath.Join(e.dir, "kasp.db"), ".read /usr/share/opendnssec/schema.sqlite", "INSERT INTO databaseVersion (version) VALUES (1)")
+	database := exec.Command(hsmtest.Tool(t, "sqlite3"), filepath.Join(e.dir, "kasp.db"),
+		".read /usr/share/opendnssec/schema.sqlite", "INSERT INTO databaseVersion (version) VALUES (1)")
 	if out, err := database.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

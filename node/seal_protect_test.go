@@ -50,8 +50,7 @@ func startTPM(t testing.TB) string {
 	return socket
 }
 
-// TestProtect switches a node with a generated slot from one protection to the next, and starts it anew
-// each time.
+// TestProtect switches a node with a generated slot from one protection to the next, and restarts it each time.
 func TestProtect(t *testing.T) {
 	t.Parallel()
 	tpm := startTPM(t)

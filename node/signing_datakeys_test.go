@@ -37,7 +37,12 @@ func TestDataKeys(t *testing.T) {
 	restoring := members[2]
 	newSlot(t, members, objectSlot, fsm.Manual)
 
-	for _, n := range []issuing.NewKey{{Label: "disk", Decrypt: true}, {Label: "signs"}, {Label: "master", Type: "aes-256-wrap"}, {Label: "data", Type: "aes-256"}} {
+	for _, n := range []issuing.NewKey{
+		{Label: "disk", Decrypt: true},
+		{Label: "signs"},
+		{Label: "master", Type: "aes-256-wrap"},
+		{Label: "data", Type: "aes-256"},
+	} {
 		n.Kind = fsm.UseOther
 		n.Uncertified = true
 		if _, err := first.Issuing.Create(t.Context(), console, objectSlot, n); err != nil {
@@ -213,5 +218,6 @@ func TestClientsLackTheDomainKey(t *testing.T) {
 	domain := keyforms.Fingerprint(listed(t, tokenIn(t, m, vault), hsm.DomainKey))
 	own := granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref
 	denied(p, p11client.NoKey, domain[:8], p11client.OpWrap, p11client.Wrap{Key: own, Scheme: p11client.AESKWP, Under: domain})
-	denied(p, p11client.NoKey, domain[:8], p11client.OpUnwrap, p11client.Unwrap{Key: p11client.Wrapped{Bytes: make([]byte, 40), Scheme: p11client.AESKWP, Under: domain}})
+	denied(p, p11client.NoKey, domain[:8], p11client.OpUnwrap,
+		p11client.Unwrap{Key: p11client.Wrapped{Bytes: make([]byte, 40), Scheme: p11client.AESKWP, Under: domain}})
 }

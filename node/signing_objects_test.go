@@ -160,7 +160,13 @@ func certificateBy(t *testing.T, signer *ecdsa.PrivateKey, spki []byte, subject,
 	if spki != nil {
 		public, _ = x509.ParsePKIXPublicKey(spki)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: subject}, NotAfter: time.Now().AddDate(1, 0, 0), BasicConstraintsValid: true, IsCA: ca}
+	template := &x509.Certificate{
+		SerialNumber:          big.NewInt(time.Now().UnixNano()),
+		Subject:               pkix.Name{CommonName: subject},
+		NotAfter:              time.Now().AddDate(1, 0, 0),
+		BasicConstraintsValid: true,
+		IsCA:                  ca,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, &x509.Certificate{Subject: pkix.Name{CommonName: issuer}}, public, signer)
 	if err != nil {
 		t.Fatal(err)
@@ -481,7 +487,8 @@ func TestClientObjects(t *testing.T) {
 		denied(p, p11client.Invalid, "at most", p11client.OpGenerate, p256(strings.Repeat("x", 256), ""))
 		denied(p, p11client.Invalid, "at most", p11client.OpStore, storing(make([]byte, 17<<10), "", ""))
 		denied(p, p11client.Invalid, "not an X.509", p11client.OpStore, storing([]byte{0x30, 0}, "", ""))
-		denied(p, p11client.Invalid, "only certificates", p11client.OpStore, p11client.Store{Object: p11client.Object{Class: p11client.PrivateKey, Value: server.Value}})
+		denied(p, p11client.Invalid, "only certificates", p11client.OpStore,
+			p11client.Store{Object: p11client.Object{Class: p11client.PrivateKey, Value: server.Value}})
 		denied(p, p11client.Unsupported, "RSA 512", p11client.OpGenerate, p11client.Generate{Type: "RSA", Bits: 512})
 
 		denied(signer, p11client.RightDenied, "create", p11client.OpGenerate, p256("next", ""))

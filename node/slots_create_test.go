@@ -147,7 +147,8 @@ func TestGuardedElsewhere(t *testing.T) {
 	if got := unconfirmed(t, two.Slots.Create(t.Context(), console, alone)); !slices.Equal(got, []string{"open_alone"}) {
 		t.Errorf("it takes %v", got)
 	}
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: fsm.Shared}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "custodians") {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: fsm.Shared}); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "custodians") {
 		t.Errorf("in shared mode: %v", err)
 	}
 

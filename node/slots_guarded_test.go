@@ -19,7 +19,8 @@ import (
 func TestTokenInGuardedSlot(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
-	if err := m[0].Slots.Create(t.Context(), console, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(manualCode), Sync: fsm.Automatic}); err != nil {
+	if err := m[0].Slots.Create(t.Context(), console,
+		slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(manualCode), Sync: fsm.Automatic}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -34,7 +35,8 @@ func TestTokenInGuardedSlot(t *testing.T) {
 		t.Errorf("the new token is %+v, %v", v, err)
 	}
 
-	nodetest.Eventually(t, "node1 knows the keys that the new token receives packages with", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].Receiver != "" })
+	nodetest.Eventually(t, "node1 knows the keys that the new token receives packages with",
+		func() bool { return m[0].State().Slots["rootca"].Seats["node2"].Receiver != "" })
 	waitFor(t, m[0], "root", "node2", coverage.LeftOut)
 	if guests := slots.Guests(m[0].State(), "rootca"); len(guests) != 1 || guests[0].Node != "node2" || !slices.Equal(guests[0].Guards, []string{"node1"}) {
 		t.Errorf("these wait: %+v", guests)
@@ -47,7 +49,8 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	}
 
 	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == fsm.Down })
-	if job, err := m[0].Custody.Activate(t.Context(), console, custody.Activation{Codes: []custody.CodeFor{{Slot: "rootca", Code: []byte(manualCode)}}}); err == nil {
+	if job, err := m[0].Custody.Activate(t.Context(), console,
+		custody.Activation{Codes: []custody.CodeFor{{Slot: "rootca", Code: []byte(manualCode)}}}); err == nil {
 		t.Errorf("the code that people enter goes to the new token, too: %+v", job)
 	}
 	if err := m[1].Slots.Activate(t.Context(), carl, "rootca", []byte("carls own code")); err != nil {

@@ -63,7 +63,8 @@ func TestKeptCode(t *testing.T) {
 			}
 
 			seat := func() fsm.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
-			nodetest.Eventually(t, "the slot is open, and the cluster knows how", func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
+			nodetest.Eventually(t, "the slot is open, and the cluster knows how",
+				func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
 			for what, err := range map[string]error{
 				"a change of the code": m.Slots.ChangeCode(t.Context(), console, "ManagementCA", []byte(device.Code), []byte("0001:another code")),
 				"closing it":           m.Slots.Deactivate(t.Context(), console, "ManagementCA"),
@@ -78,7 +79,8 @@ func TestKeptCode(t *testing.T) {
 			}
 
 			if name != "sc-hsm" {
-				if err := m.Custody.Publish(t.Context(), console, NewCustody{Slot: "ManagementCA", Threshold: 2}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "only the HSM's own tools") {
+				if err := m.Custody.Publish(t.Context(), console, NewCustody{Slot: "ManagementCA", Threshold: 2}); !acts.IsRefusal(err) ||
+					!strings.Contains(err.Error(), "only the HSM's own tools") {
 					t.Errorf("a code for custodians: %v", err)
 				}
 			}

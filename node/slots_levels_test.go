@@ -30,7 +30,14 @@ func TestLevelKeepsKeys(t *testing.T) {
 
 	one := members[0]
 	two := members[1]
-	if err := one.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Module: "nshield", Serial: token.Serial, Mode: slots.Kept, Code: []byte(device.Code), Sync: fsm.ByHand}); err != nil {
+	if err := one.Slots.Create(t.Context(), console, NewSlot{
+		Label:  "demo",
+		Module: "nshield",
+		Serial: token.Serial,
+		Mode:   slots.Kept,
+		Code:   []byte(device.Code),
+		Sync:   fsm.ByHand,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if err := two.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {

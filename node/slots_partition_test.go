@@ -75,7 +75,8 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	kind(server.Fingerprint, fsm.UseOther)
-	says("a certificate of the CA", one.Issuing.Issue(t.Context(), console, "ca", root.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
+	says("a certificate of the CA", one.Issuing.Issue(t.Context(), console, "ca", root.Fingerprint,
+		issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
 
 	limit(fsm.UseNewCA, fsm.UseOther)
 	job, err := one.Sync.Build(t.Context(), console, "ca", nil)

@@ -74,11 +74,20 @@ func TestSlotSync(t *testing.T) {
 		t.Errorf("no such slot: %v", err)
 	}
 
-	good := fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node1", "node2"}, Types: []string{"RSA", "EC", "RSA"}, Most: 7, Ready: 2, By: "mallory", Version: 99}
+	good := fsm.SyncPolicy{
+		Mode:    fsm.Automatic,
+		Nodes:   []string{"node2", "node1", "node2"},
+		Types:   []string{"RSA", "EC", "RSA"},
+		Most:    7,
+		Ready:   2,
+		By:      "mallory",
+		Version: 99,
+	}
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); err != nil {
 		t.Fatal(err)
 	}
-	if now, err := b.Sync.Policy("CA"); err != nil || fmt.Sprint(now.Nodes, now.Types, now.Most, now.Ready) != "[node1 node2] [EC RSA] 7 2" || now.By == "mallory" || now.Version == 99 {
+	if now, err := b.Sync.Policy("CA"); err != nil || fmt.Sprint(now.Nodes, now.Types, now.Most, now.Ready) != "[node1 node2] [EC RSA] 7 2" ||
+		now.By == "mallory" || now.Version == 99 {
 		t.Errorf("the policy is %+v, %v", now, err)
 	}
 	if err := b.Sync.SetPolicy(t.Context(), console, "CA", good, &p.Version); !errors.Is(err, fsm.Changed) {

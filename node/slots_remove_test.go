@@ -41,12 +41,14 @@ func TestRemoveSlot(t *testing.T) {
 
 	newSlot(t, []*Member{m}, "CA", fsm.Generated)
 	newKey(t, m, "CA", ecKey("root-ca"))
-	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: fsm.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: fsm.Restart{Kind: fsm.RestartNone}}},
+		console); err != nil {
 		t.Fatal(err)
 	}
 
 	_, err = m.Slots.Remove(ctx, console, "CA", false)
-	if got := unconfirmed(t, err); !slices.Equal(got, []string{"confirm"}) || !strings.Contains(err.Error(), "root-ca") || !strings.Contains(err.Error(), "ejbca") {
+	if got := unconfirmed(t, err); !slices.Equal(got, []string{"confirm"}) || !strings.Contains(err.Error(), "root-ca") ||
+		!strings.Contains(err.Error(), "ejbca") {
 		t.Errorf("%v: %v", got, err)
 	}
 
@@ -91,7 +93,8 @@ func TestRemoveSlot(t *testing.T) {
 	if l, err := m.Slots.Remove(ctx, console, "CA", true); err != nil || l.Keeps {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), first.Serial) {
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), first.Serial) {
 		t.Errorf("people know the code of the token that is there: %v", err)
 	}
 	comesBack(slots.NewSlot{Mode: fsm.Manual, Serial: first.Serial, Code: []byte(manualCode)}, fsm.Manual)

@@ -167,7 +167,8 @@ func TestTakeBackDuringUpgrade(t *testing.T) {
 
 	refused := func(actor fsm.Actor) {
 		t.Helper()
-		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "in generated mode") {
+		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
+			!strings.Contains(err.Error(), "in generated mode") {
 			t.Fatalf("manual mode for %s: %v", actor, err)
 		}
 	}
@@ -262,7 +263,15 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	})
 
 	d := newDesk(t, members[0])
-	d.must(d.create(console, slots.NewSlot{Label: "ca", Module: device.Name, Serial: token.Serial, Mode: fsm.Generated, ReplaceCode: true, Code: []byte(device.Code), Sync: fsm.ByHand}))
+	d.must(d.create(console, slots.NewSlot{
+		Label:       "ca",
+		Module:      device.Name,
+		Serial:      token.Serial,
+		Mode:        fsm.Generated,
+		ReplaceCode: true,
+		Code:        []byte(device.Code),
+		Sync:        fsm.ByHand,
+	}))
 	_, err := d.m.Slots.SetLevel(t.Context(), console, "ca", "node1", 3)
 	d.must(err)
 	nodetest.CatchUp(t, d.m, members[1])

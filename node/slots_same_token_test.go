@@ -81,7 +81,8 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	if !k.Alone || fmt.Sprint(k.Same) != "[[node1 node2]]" {
 		t.Errorf("%+v", k)
 	}
-	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil || !strings.Contains(err.Error(), "it sees the same token as node1") {
+	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil ||
+		!strings.Contains(err.Error(), "it sees the same token as node1") {
 		t.Errorf("a package for the same token: %v", err)
 	}
 
@@ -94,7 +95,8 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	}
 
 	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.ByDevice})
-	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil || !strings.Contains(err.Error(), "copy the keys of this slot themselves") {
+	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil ||
+		!strings.Contains(err.Error(), "copy the keys of this slot themselves") {
 		t.Errorf("a package where the device copies keys: %v", err)
 	}
 
@@ -180,7 +182,15 @@ func TestCodeOfOneToken(t *testing.T) {
 		}
 	}
 
-	lockedOut("to take it with a generated code", b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated, Code: []byte(manualCode), Serial: serial, ReplaceCode: true, OpenAlone: true}))
+	lockedOut("to take it with a generated code",
+		b.Slots.Create(t.Context(), console, slots.NewSlot{
+			Label:       "demo",
+			Mode:        fsm.Generated,
+			Code:        []byte(manualCode),
+			Serial:      serial,
+			ReplaceCode: true,
+			OpenAlone:   true,
+		}))
 	if _, err := b.Slots.One("demo"); err == nil {
 		t.Error("the token is in the slot all the same")
 	}
@@ -271,7 +281,13 @@ func TestTwoTransportKeys(t *testing.T) {
 	waitFor(t, a, "before", "node2", coverage.Missing)
 	packages := []coverage.Staged{ship(t, a, b, "demo", "node2")}
 	was := syncpkg.StatedTransport(a.State().Slots["demo"].Seats["node2"].Receiver)
-	newKey(t, b, "demo", hsm.KeySpec{Type: "EC", Curve: "P-521", ID: []byte(identity.TransportID + "/node1"), Label: "keyferry:transport/node1", Usage: hsm.UseDerive})
+	newKey(t, b, "demo", hsm.KeySpec{
+		Type:  "EC",
+		Curve: "P-521",
+		ID:    []byte(identity.TransportID + "/node1"),
+		Label: "keyferry:transport/node1",
+		Usage: hsm.UseDerive,
+	})
 	b.Slots.Restate(t.Context())
 	b.Slots.Nudge()
 	nodetest.Eventually(t, "node2 states the first of both keys", func() bool {

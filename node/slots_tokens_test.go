@@ -100,13 +100,14 @@ func shownTokens(t *testing.T, m *Member) []modules.TokenView {
 	return v.Tokens
 }
 
-// TestTakeNewToken takes a token that another program has made while the node runs. The module is started anew for that, once
+// TestTakeNewToken takes a token that another program has made while the node runs. The module is restarted for that, once
 // and only for people who may make slots.
 func TestTakeNewToken(t *testing.T) {
 	t.Parallel()
 	var soft ModuleConfig
 	m := newCluster(t, 1, func(c *Config) { soft = c.Modules[0] })[0]
-	made, err := hsmtest.Start(t, hsm.Config{Name: "other", Path: soft.Path, Env: soft.Env}).InitToken(t.Context(), "archive", []byte("officer-0123456789"), []byte(manualCode))
+	made, err := hsmtest.Start(t, hsm.Config{Name: "other", Path: soft.Path, Env: soft.Env}).
+		InitToken(t.Context(), "archive", []byte("officer-0123456789"), []byte(manualCode))
 	if err != nil {
 		t.Fatal(err)
 	}

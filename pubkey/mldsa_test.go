@@ -58,7 +58,8 @@ func TestMLDSA(t *testing.T) {
 	if err != nil || !bytes.Equal(public.DER(), read("ML-DSA-44.pub")) {
 		t.Fatalf("the seed has another public key: %v", err)
 	}
-	if !bytes.Equal(MLDSAPKCS8(MLDSA44, seed, expanded), read("ML-DSA-44.seed-priv.key")) || !bytes.Equal(MLDSAPKCS8(MLDSA44, nil, expanded), read("ML-DSA-44.priv-only.key")) {
+	if !bytes.Equal(MLDSAPKCS8(MLDSA44, seed, expanded), read("ML-DSA-44.seed-priv.key")) ||
+		!bytes.Equal(MLDSAPKCS8(MLDSA44, nil, expanded), read("ML-DSA-44.priv-only.key")) {
 		t.Error("OpenSSL encodes the private key differently")
 	}
 }

@@ -34,7 +34,9 @@ func TestSigners(t *testing.T) {
 			}
 
 			half := len(signature) / 2
-			for _, bad := range [][]byte{nil, {1}, signature[1:], make([]byte, 2*half), bytes.Repeat([]byte{0xff}, 2*half), append(make([]byte, half), signature[half:]...)} {
+			for _, bad := range [][]byte{
+				nil, {1}, signature[1:], make([]byte, 2*half), bytes.Repeat([]byte{0xff}, 2*half), append(make([]byte, half), signature[half:]...),
+			} {
 				for _, k := range Signers(name, digest, bad) {
 					if bytes.Equal(k.DER(), own.DER()) {
 						t.Errorf("%s: the key has signed %x", name, bad)

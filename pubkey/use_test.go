@@ -20,13 +20,14 @@ func TestUseOfCertificate(t *testing.T) {
 		x509.Certificate
 		want Use
 	}{
-		"a root":                   {x509.Certificate{IsCA: true, BasicConstraintsValid: true}, Use{CA: true}},
-		"an intermediate":          {x509.Certificate{IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true}, Use{CA: true}},
-		"one with a longer path":   {x509.Certificate{IsCA: true, BasicConstraintsValid: true, MaxPathLen: 3}, Use{CA: true}},
-		"a server":                 {x509.Certificate{BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, Use{}},
-		"an OCSP responder":        {x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageOCSPSigning}}, Use{OCSP: true}},
-		"one that says nothing":    {x509.Certificate{}, Use{}},
-		"a CA that signs OCSP too": {x509.Certificate{IsCA: true, BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}}, Use{true, true}},
+		"a root":                 {x509.Certificate{IsCA: true, BasicConstraintsValid: true}, Use{CA: true}},
+		"an intermediate":        {x509.Certificate{IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true}, Use{CA: true}},
+		"one with a longer path": {x509.Certificate{IsCA: true, BasicConstraintsValid: true, MaxPathLen: 3}, Use{CA: true}},
+		"a server":               {x509.Certificate{BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, Use{}},
+		"an OCSP responder":      {x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageOCSPSigning}}, Use{OCSP: true}},
+		"one that says nothing":  {x509.Certificate{}, Use{}},
+		"a CA that signs OCSP too": {x509.Certificate{IsCA: true, BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}},
+			Use{true, true}},
 	} {
 		c.SerialNumber = big.NewInt(1)
 		der, err := x509.CreateCertificate(rand.Reader, &c.Certificate, &c.Certificate, key.Public(), key)

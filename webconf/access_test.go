@@ -51,16 +51,19 @@ func TestWhoCanUse(t *testing.T) {
 	}
 	request := "/approvals/" + httperr.Approval(err)
 	sofie.get("/approvals").wants(t, http.StatusOK, "Keys from slot CA", "Widens access. As crypto officer: tess", "Waiting: 0 of 1")
-	sofie.get(request).wants(t, http.StatusOK, "Keys come from", "Keys from slot CA, in slot test", "even without a policy: security officers decide which people work with keys")
+	sofie.get(request).wants(t, http.StatusOK,
+		"Keys come from", "Keys from slot CA, in slot test", "even without a policy: security officers decide which people work with keys")
 
 	// A policy for another role comes on top, and both count.
 	if err := a.Approvals.SetPolicy(t.Context(), root, "backup.restore", 1, fsm.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
-	vera.follow(vera.approves(request)).wants(t, http.StatusOK, "Waiting: 1 of 2", "1 approval by the role Auditor, under the policy on “Restore keys from a backup”.")
+	vera.follow(vera.approves(request)).wants(t, http.StatusOK,
+		"Waiting: 1 of 2", "1 approval by the role Auditor, under the policy on “Restore keys from a backup”.")
 	var v approvals.View
 	api.ask(http.MethodGet, request, nil, http.StatusOK, &v)
-	if len(v.Requires) != 2 || v.Requires[0].Has != 1 || !v.Requires[1].Officer || !slices.Equal(v.From, []string{"CA"}) || v.Access == nil || v.Access.Changes[0].Name != "tess" {
+	if len(v.Requires) != 2 || v.Requires[0].Has != 1 || !v.Requires[1].Officer || !slices.Equal(v.From, []string{"CA"}) ||
+		v.Access == nil || v.Access.Changes[0].Name != "tess" {
 		t.Errorf("the request in the API: %+v", v)
 	}
 	sofie.follow(sofie.approves(request)).wants(t, http.StatusOK, "This request is approved.", "2 of 2 so far")
@@ -148,12 +151,21 @@ func TestWhatStaysBehind(t *testing.T) {
 	request := carl.post(page+"/recover", "slot", "spare").location()
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
-	apply(&fsm.PutApp{App: fsm.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}})
+	apply(&fsm.PutApp{
+		App: fsm.App{
+			Name:     "reader",
+			Slots:    []string{"spare"},
+			Nodes:    []string{},
+			Restart:  fsm.Restart{Kind: fsm.RestartNone},
+			Delivery: fsm.Delivery{Kind: fsm.DeliverFile},
+		},
+	})
 
 	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
 		r := b.get(request)
 		r.wants(t, http.StatusOK, "This request is outdated.")
-		if strings.Contains(r.body, "Approve request") || strings.Contains(r.body, "ready to run") || strings.Contains(r.body, "Reject request") != (name == "alice") {
+		if strings.Contains(r.body, "Approve request") || strings.Contains(r.body, "ready to run") ||
+			strings.Contains(r.body, "Reject request") != (name == "alice") {
 			t.Errorf("%s is offered: %s", name, r.text())
 		}
 		if n := approvals.WaitFor(a.State(), fsm.Actor{Kind: fsm.ByAccount, Name: name}, time.Now()); n > 0 {

@@ -156,7 +156,8 @@ func TestTokenPages(t *testing.T) {
 		if err != nil || !strings.Contains(html.UnescapeString(page.body), `value="`+u.Query().Get("next")+`"`) {
 			t.Fatalf("the login page does not lead on as %s says: %v", asked.location(), err)
 		}
-		if back := b.follow(logIn(u.Query().Get("next"))); !strings.Contains(back.body, `value="`+name+`"`) || !strings.Contains(back.body, `value="crypto-officer" checked`) {
+		if back := b.follow(logIn(u.Query().Get("next"))); !strings.Contains(back.body, `value="`+name+`"`) ||
+			!strings.Contains(back.body, `value="crypto-officer" checked`) {
 			t.Errorf("the form has not come back: %s", back.text())
 		}
 		create(b, name).wants(t, http.StatusOK, "Shown only once")

@@ -68,7 +68,11 @@ func withCA(left time.Duration, due bool) func(*situation.Situation) {
 
 func withConsole(life, left time.Duration) func(*situation.Situation) {
 	return func(v *situation.Situation) {
-		v.Console = webcert.Status{File: "/console.pem", Host: "node1.example", Certificate: &webcert.Certificate{Names: []string{"node1.example"}, NotBefore: v.Now.Add(left - life), Expires: v.Now.Add(left)}}
+		v.Console = webcert.Status{
+			File:        "/console.pem",
+			Host:        "node1.example",
+			Certificate: &webcert.Certificate{Names: []string{"node1.example"}, NotBefore: v.Now.Add(left - life), Expires: v.Now.Add(left)},
+		}
 	}
 }
 
@@ -83,7 +87,8 @@ func alertCases() []alertCase {
 		{"well", func(s) {}, nil},
 		{"offline", func(v s) { pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false }) }, []string{`NodeUnreachable node="node2"`}},
 		{"minority", func(v s) { v.Status.Quorum = false }, []string{`NoMajority instance="a"`, `NoMajority instance="b"`}},
-		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} }, []string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
+		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} },
+			[]string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
 		{"closed", func(v s) {
 			v.Slots[0].Mode = fsm.Manual
 			v.Slots[0].State = fsm.Down
@@ -97,13 +102,16 @@ func alertCases() []alertCase {
 				n.Health.Overdue = []acts.Overdue{{What: acts.DueKeys, Name: "Slot01", Since: v.Now.Add(-time.Hour), Cause: acts.CauseHSM}}
 			})
 		}, []string{`KeysNotListed name="Slot01",node="node2"`, `StatusProblem kind="report_overdue",node="node2"`}},
-		{"disk", func(v s) { pagetest.ChangeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) }, []string{`StatusProblem kind="disk_full",node="node3"`}},
+		{"disk", func(v s) { pagetest.ChangeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) },
+			[]string{`StatusProblem kind="disk_full",node="node3"`}},
 		{"undelivered", func(v s) { v.Failing = []fsm.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
 		{"swap", func(v s) { v.Swappable = "it is on" }, []string{`StatusWarning kind="swap",node="node1"`}},
 
 		{"never-backed-up", func(v s) { v.State.Backup = fsm.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},
-		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Error = "no space" }) }, []string{`BackupOld node="node2",target="nas"`, `StatusWarning kind="backup_fails",node="node2"`}},
-		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) }, []string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
+		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Error = "no space" }) },
+			[]string{`BackupOld node="node2",target="nas"`, `StatusWarning kind="backup_fails",node="node2"`}},
+		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) },
+			[]string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
 		{"backup-weekly", func(v s) {
 			v.State.Backup.Plan.Every = 7 * 24
 			pagetest.BackUp(v.State)
@@ -115,7 +123,8 @@ func alertCases() []alertCase {
 		{"drill-recent", func(v s) { drilled(v, 179*aDay) }, nil},
 
 		{"owner", func(v s) { v.OwnerEnds = v.Now.Add(89 * aDay) }, []string{`ClusterCertificateRenewalDue kind="owner"`}},
-		{"identity", func(v s) { v.IdentityEnds["node3"] = v.Now.Add(-time.Hour) }, []string{`ClusterCertificateRenewalDue kind="identity",node="node3"`, `ClusterCertificateExpiring kind="identity",node="node3"`}},
+		{"identity", func(v s) { v.IdentityEnds["node3"] = v.Now.Add(-time.Hour) },
+			[]string{`ClusterCertificateRenewalDue kind="identity",node="node3"`, `ClusterCertificateExpiring kind="identity",node="node3"`}},
 		{"tls", func(v s) { v.CertificateEnds = v.Now.Add(9 * aDay) }, []string{`ClusterCertificateRenewalDue kind="tls",node="node1"`}},
 		{"console-short-lived", withConsole(aDay, 8*time.Hour), nil},
 		{"console-due", withConsole(90*aDay, 10*aDay), []string{`ConsoleCertificateRenewalDue instance="a"`, `ConsoleCertificateRenewalDue instance="b"`}},
@@ -175,7 +184,10 @@ type (
 
 // newRuleTest expects exactly the alerts that fire adds, after longer than any rule waits.
 func newRuleTest() ruleTest {
-	return ruleTest{Interval: "15m", Queries: []ruleQuery{{Expr: `count without (alertstate, severity) (ALERTS{alertstate="firing", severity=~"critical|warning"})`, At: "75m"}}}
+	return ruleTest{
+		Interval: "15m",
+		Queries:  []ruleQuery{{Expr: `count without (alertstate, severity) (ALERTS{alertstate="firing", severity=~"critical|warning"})`, At: "75m"}},
+	}
 }
 
 func (r *ruleTest) add(metric, labels string, value float64) {

@@ -23,7 +23,12 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	officer := fsm.RoleGrant{Role: fsm.SecurityOfficer}
 	bob := a.colleague(t, "bob", officer, fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	emil := a.colleague(t, "emil", officer)
-	if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
+	if err := a.Apps.Put(t.Context(), root, fsm.App{
+		Name:    "ejbca",
+		Slots:   []string{},
+		Nodes:   []string{},
+		Restart: fsm.Restart{Kind: fsm.RestartNone},
+	}, nil); err != nil {
 		t.Fatal(err)
 	}
 	bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes").
@@ -45,7 +50,8 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device}, fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}); err != nil {
 		t.Fatal(err)
 	}
-	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes")).wants(t, http.StatusOK, "signed with passkeys")
+	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes")).
+		wants(t, http.StatusOK, "signed with passkeys")
 
 	request := bob.post("/applications/ejbca/remove", "name", "ejbca").location()
 	hash := a.State().Approvals[strings.TrimPrefix(request, "/approvals/")].Hash

@@ -76,7 +76,8 @@ func TestChangeByPages(t *testing.T) {
 	a.verdictOn(t, "root", catalog.Missing)
 	b.post(base.ChangeCodePath, "recovery", first, "previous", second).wants(t, http.StatusUnprocessableEntity, "not the current recovery code")
 	b.post(base.ChangeCodePath, "recovery", second, "previous", second).wants(t, http.StatusUnprocessableEntity, "slot one", "not the previous recovery code")
-	b.follow(answer(answer(b.post(base.ChangeCodePath, "recovery", second, "previous", first, field, spare)))).wants(t, http.StatusOK, "created a new backup", "Keep all")
+	b.follow(answer(answer(b.post(base.ChangeCodePath, "recovery", second, "previous", first, field, spare)))).
+		wants(t, http.StatusOK, "created a new backup", "Keep all")
 	for _, label := range []string{"one", "spared", "two"} {
 		if s := a.State(); !s.Slots[label].Domain.Opens(s.Backup) {
 			t.Errorf("%s is not relocked", label)

@@ -27,13 +27,21 @@ import (
 func destinationPages(text string) []base.Page {
 	steps := []backups.TrialStep{{Name: "connect", Passed: true}, {Name: "write", Error: text}, {Name: "list", Passed: true}, {Name: "read back"}}
 	return []base.Page{
-		backuppages.TrialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
+		backuppages.TrialsPage([]backups.Trial{
+			{Target: "s3", Address: text, Steps: steps, Left: text},
+			{Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]},
+		}),
 		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: backuppages.DestinationViews(
 			&fsm.State{Destinations: map[string]fsm.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
 			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: fsm.BackupRun{Target: "local", Error: text},
 				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
 				{Node: "node2", BackupRun: fsm.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
-		{Name: "outboundkinds", Title: "Add a destination", Nav: paths.Destinations, Data: outboundform.KindsView{Path: backuppages.NewDestinationPath, Kinds: backuppages.DestinationKinds}},
+		{
+			Name:  "outboundkinds",
+			Title: "Add a destination",
+			Nav:   paths.Destinations,
+			Data:  outboundform.KindsView{Path: backuppages.NewDestinationPath, Kinds: backuppages.DestinationKinds},
+		},
 		backuppages.DrillPageOf(backuppages.DrillView{Choice: backuppages.BackupChoice{Unlisted: []backups.Stored{{Target: "s3", Error: text}}}}, nil),
 	}
 }
@@ -50,7 +58,8 @@ func TestDestinationsByPages(t *testing.T) {
 
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Manual)
-	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
+	if _, err := a.application(t, "CA").Generate(t.Context(),
+		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -99,5 +108,6 @@ func TestDestinationsByPages(t *testing.T) {
 	z.Write(file)
 	z.Close()
 	b.follow(b.sendBackup(compressed.Bytes(), code)).wants(t, http.StatusOK, "Nothing has been restored yet")
-	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, httpserve.MaxParts)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
+	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, httpserve.MaxParts)...).
+		wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
 }

@@ -39,7 +39,10 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	full := plain
 	full.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]fsm.BackupRun{"node1": runs},
 		After: &fsm.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
-	full.Backup.Drills = []fsm.Drill{{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1}, {ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1}}
+	full.Backup.Drills = []fsm.Drill{
+		{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1},
+		{ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1},
+	}
 	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}}
 	good := full
 
@@ -49,7 +52,8 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 		one := *v
 		one.State = s
 		choice := base.NewNodeChoice(&one, "now", func(string) base.NodeOffer { return base.NodeOffer{Selected: true} })
-		list = append(list, backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil), backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
+		list = append(list, backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil),
+			backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
 			backuppages.DrillPageOf(backuppages.DrillView{List: backuppages.DrillList(listing.Request{}, s)}, nil),
 			base.Page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: backuppages.NewDisabledAccountsView(s)})
 	}
@@ -65,8 +69,13 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	opened := restore.Opened{ID: "1", Cluster: text, Node: text, Created: v.Now, Foreign: true, Slots: []restore.Slot{
 		{Slot: text, Keys: []restore.Key{key, deleted, destroyed, conflict}}, {Slot: "ca", Problem: text, Keys: []restore.Key{key}}}}
 
-	for _, p := range []base.Page{{Data: backuppages.OpenedView{}}, {Data: backuppages.OpenedView{}, Form: failed("backup", text)}, {Data: backuppages.NewOpenedView(opened), Form: base.NewForm("restore", nil)},
-		{Data: backuppages.NewOpenedView(opened), Form: failed("restore", text)}, {Data: backuppages.NewOpenedView(restore.Opened{ID: "2", Node: text}), Form: base.NewForm("restore", nil)}} {
+	for _, p := range []base.Page{
+		{Data: backuppages.OpenedView{}},
+		{Data: backuppages.OpenedView{}, Form: failed("backup", text)},
+		{Data: backuppages.NewOpenedView(opened), Form: base.NewForm("restore", nil)},
+		{Data: backuppages.NewOpenedView(opened), Form: failed("restore", text)},
+		{Data: backuppages.NewOpenedView(restore.Opened{ID: "2", Node: text}), Form: base.NewForm("restore", nil)},
+	} {
 		p.Name = "restorekeys"
 		p.Title = "Restore keys from a backup"
 		p.Nav = "/backups"
@@ -80,7 +89,9 @@ func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	list = append(list, backuppages.ChangeView{OneLoss: text, Plan: change.Plan{Verdict: text, Retired: []string{text}, Code: true, Previous: true,
 		Slots: []string{"payments"},
 		Left:  []change.Task{{Kind: change.Activate, Slot: "payments", Text: text}}}}.Page(nil))
-	return append(list, append(drillPages(v, text), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Code: "0123-4567"}, nil), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Replace: true}, nil), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{}, failed("code", text)))...)
+	return append(list, append(drillPages(v, text), backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Code: "0123-4567"}, nil),
+		backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{Replace: true}, nil),
+		backuppages.RecoveryCodeOf(backuppages.RecoveryCodeView{}, failed("code", text)))...)
 }
 
 // drillPages are the form and the result of a drill.
@@ -93,9 +104,24 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 	d.Tokens = []syncpkg.DrillToken{{Slot: "ca", HSM: text, Module: text, Serial: text}, {Slot: text, HSM: text, Unproved: text}}
 	result := backuppages.NewDrillResultView(d, "", "drill-1")
 	result.Sum = fsm.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
-	cards := backuppages.DrillView{Open: &restore.Opened{ID: "1", Node: text, Cluster: text, Created: v.Now, Cards: &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}}}}
+	cards := backuppages.DrillView{
+		Open: &restore.Opened{
+			ID:      "1",
+			Node:    text,
+			Cluster: text,
+			Created: v.Now,
+			Cards:   &restore.Cards{Need: 2, Missing: 1, Cards: []restore.Card{{Holder: text, Check: "ab"}, {Check: "cd", Read: true}}},
+		},
+	}
 	cards.Prompt = &cardprompt.Prompt{Button: "Read card", Path: backuppages.DrillCardsPath + "1"}
-	return []base.Page{backuppages.DrillPageOf(cards, nil), backuppages.DrillPageOf(cards, failed("card", text)), backuppages.DrillPageOf(backuppages.DrillView{}, nil), backuppages.DrillPageOf(stored, failed("backup", text)), backuppages.DrillResultPageOf(result), backuppages.DrillResultPageOf(backuppages.NewDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2"))}
+	return []base.Page{
+		backuppages.DrillPageOf(cards, nil),
+		backuppages.DrillPageOf(cards, failed("card", text)),
+		backuppages.DrillPageOf(backuppages.DrillView{}, nil),
+		backuppages.DrillPageOf(stored, failed("backup", text)),
+		backuppages.DrillResultPageOf(result),
+		backuppages.DrillResultPageOf(backuppages.NewDrillResultView(syncpkg.Drill{Node: "node1"}, "", "drill-2")),
+	}
 }
 
 // restorePages are those of a new node that goes on with a backup.
@@ -112,9 +138,22 @@ func restorePages(text string) (list []base.Page) {
 	files := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}
 	texts := []string{text}
 
-	plan := &restoreflow.Plan{Files: files, Officers: texts, Cards: texts, Warnings: texts, Missing: 1, Slots: []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}}}
+	plan := &restoreflow.Plan{
+		Files:    files,
+		Officers: texts,
+		Cards:    texts,
+		Warnings: texts,
+		Missing:  1,
+		Slots:    []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}},
+	}
 	list = flowPages(text)
-	for _, one := range []backuppages.RestoreView{{}, {Files: files}, {ClusterView: v, Files: files, Plan: plan}, {ClusterView: same, Files: files, Plan: plan}, {ClusterView: obstacle, Files: files, Plan: plan}} {
+	for _, one := range []backuppages.RestoreView{
+		{},
+		{Files: files},
+		{ClusterView: v, Files: files, Plan: plan},
+		{ClusterView: same, Files: files, Plan: plan},
+		{ClusterView: obstacle, Files: files, Plan: plan},
+	} {
 		for _, f := range []*base.Form{base.NewForm("restore", nil), failed("restore", text), failed("code", text), failed("file", text)} {
 			list = append(list, backuppages.RestorePageOf(one, f))
 		}
@@ -185,7 +224,9 @@ func TestBackupsByPages(t *testing.T) {
 	b.post("/backups/accounts").wants(t, http.StatusUnprocessableEntity, "Select at least one")
 	b.follow(b.post("/backups/accounts", "account", "bob")).wants(t, http.StatusOK, "bob enabled", "No account is disabled")
 	b.get("/audit").wants(t, http.StatusOK, "Cluster restored from a backup")
-	for _, path := range []string{"/slots", "/coverage", "/activate", "/cluster", "/identity", "/hsm", "/restart", "/custody", "/sync", "/applications", "/people", "/backups"} {
+	for _, path := range []string{
+		"/slots", "/coverage", "/activate", "/cluster", "/identity", "/hsm", "/restart", "/custody", "/sync", "/applications", "/people", "/backups",
+	} {
 		b.get(path).wants(t, http.StatusOK)
 	}
 }

@@ -134,7 +134,8 @@ func TestCardsInTheReader(t *testing.T) {
 	path := activate(anna).location()
 	untouched(berts, "another's card", func() {
 		readers.Insert(t, 1, berts)
-		r.shows(anna, path, "not a card that this request is for").wants(t, http.StatusOK, "Card of custodian bert", "Card of custodian anna", "Slot CA: activate it", "Tries left: 3.")
+		r.shows(anna, path, "not a card that this request is for").
+			wants(t, http.StatusOK, "Card of custodian bert", "Card of custodian anna", "Slot CA: activate it", "Tries left: 3.")
 		present(anna, path, berts, annas.PIN()).wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 		present(anna, base.PINPath, berts, berts.PIN(), "new", "99887766", "again", "99887766").wants(t, http.StatusUnprocessableEntity, "not your card")
 
@@ -202,7 +203,8 @@ func TestCardsInTheReader(t *testing.T) {
 	foreign := pivcard.NewCard(t, elliptic.P256(), pivcard.DefaultPIN)
 	r.insert(officer, base.PINPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
 	untouched(foreign, "an auditor", func() {
-		present(a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
+		present(a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").
+			wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	})
 	present(officer, base.PINPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
 	if berts.PIN() != "17320508" || foreign.PIN() != "24494897" {
@@ -226,7 +228,13 @@ func TestCardsInTheReader(t *testing.T) {
 		}
 	}
 
-	for _, want := range [][2]string{{"card.pin", fsm.Done}, {"card.pin", fsm.Refused}, {"card.answer", fsm.Refused}, {"custodian.hand-over", fsm.Done}, {"custody.ask-card", fsm.Done}} {
+	for _, want := range [][2]string{
+		{"card.pin", fsm.Done},
+		{"card.pin", fsm.Refused},
+		{"card.answer", fsm.Refused},
+		{"custodian.hand-over", fsm.Done},
+		{"custody.ask-card", fsm.Done},
+	} {
 		if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
 			t.Errorf("the audit log lacks %v", want)
 		}
@@ -240,7 +248,8 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = soft.Config() })[0]
 	a.administrator(t)
 	a.slot(t, "CA", fsm.Manual)
-	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
+	if _, err := a.application(t, "CA").Generate(t.Context(),
+		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -297,7 +306,8 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	b.follow(uses(path+"/card", 2)).wants(t, http.StatusOK, "Enough cards have been read")
 
 	path = b.post(paths.Card(checks[1])+"/hand-over", "holder", "Dora").location()
-	b.follow(b.post(path, "inserted", points[1], "pin", "31415926", "new", "27182818", "again", "27182818")).wants(t, http.StatusOK, "has its new PIN", "Card of Dora for backups")
+	b.follow(b.post(path, "inserted", points[1], "pin", "31415926", "new", "27182818", "again", "27182818")).
+		wants(t, http.StatusOK, "has its new PIN", "Card of Dora for backups")
 	uses(b.post(paths.Card(checks[2])+"/spare").location(), 0).wants(t, http.StatusConflict, "same share as another person")
 
 	// Nobody else tries PINs on a card for backups, and a custodian's software card stays marked.

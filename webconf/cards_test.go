@@ -28,14 +28,23 @@ import (
 
 // cardPages are the pages about smart cards.
 func cardPages(v *situation.Situation, opened restore.Opened, text string) (list []base.Page) {
-	known := backups.CardsView{Cards: []backups.CardView{{Holder: text, Check: "0123 4567 89ab cdef", Used: true, Added: v.Now, By: "account/" + text}, {Holder: "Bob", Check: "1", Added: v.Now, By: "console/root"}}}
+	known := backups.CardsView{
+		Cards: []backups.CardView{
+			{Holder: text, Check: "0123 4567 89ab cdef", Used: true, Added: v.Now, By: "account/" + text},
+			{Holder: "Bob", Check: "1", Added: v.Now, By: "console/root"},
+		},
+	}
 	used := known
 	used.Need = 2
 	used.Check = "89ab"
 	used.Set = v.Now
 	used.By = "account/" + text
-	held := []custody.Card{{Point: []byte{1}, Check: "0123 4567 89ab cdef", Custodian: text, Added: v.Now, Slots: []string{text, "b"}, Holder: text, Backups: true},
-		{Point: []byte{2}, Check: "1111 2222 3333 4444", Stray: []string{text}}, {Check: "5", Custodian: "bob", Added: v.Now}, {Check: "6", Holder: text}}
+	held := []custody.Card{
+		{Point: []byte{1}, Check: "0123 4567 89ab cdef", Custodian: text, Added: v.Now, Slots: []string{text, "b"}, Holder: text, Backups: true},
+		{Point: []byte{2}, Check: "1111 2222 3333 4444", Stray: []string{text}},
+		{Check: "5", Custodian: "bob", Added: v.Now},
+		{Check: "6", Holder: text},
+	}
 
 	for _, one := range []slotpages.CardsView{{}, {CardsView: known}, {CardsView: known, Code: true}, {CardsView: used, Code: true, Custodians: held}} {
 		for _, f := range []*base.Form{nil, failed("choose", text), failed("register", text)} {
@@ -58,7 +67,10 @@ func cardPages(v *situation.Situation, opened restore.Opened, text string) (list
 
 	for _, p := range []cardprompt.Prompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
 		{Cards: []cardprompt.Card{inserted(reader.Card{PINPad: true}, nil)}},
-		{NewPIN: true, Cards: []cardprompt.Card{inserted(reader.Card{Software: true}, nil), inserted(reader.Card{PINPad: true}, nil), inserted(reader.Card{}, errors.New(text))}}} {
+		{
+			NewPIN: true,
+			Cards:  []cardprompt.Card{inserted(reader.Card{Software: true}, nil), inserted(reader.Card{PINPad: true}, nil), inserted(reader.Card{}, errors.New(text))},
+		}} {
 		p.Asked = prompt.Asked
 		p.Button = prompt.Button
 		p.Path = prompt.Path

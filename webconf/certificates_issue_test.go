@@ -31,8 +31,10 @@ func withRoot(t *testing.T) (*appliance, string) {
 	a.slot(t, "CA", fsm.Generated)
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err == nil {
-		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
-			Terms: issuing.Terms{Permitted: []string{"example.com"}, CRLs: []string{"http://example.com/a.crl", "ldap:///CN=a,DC=example"}}}})
+		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{
+			Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
+				Terms: issuing.Terms{Permitted: []string{"example.com"}, CRLs: []string{"http://example.com/a.crl", "ldap:///CN=a,DC=example"}}},
+		})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +86,9 @@ func TestCommonNameAsHost(t *testing.T) {
 	b := a.loggedIn(t)
 	sign := paths.Certificate("CA", ca) + "/sign"
 	form := func(name string) []string {
-		return []string{"request", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, name)})), "use", "tls", "alternative_names", ""}
+		return []string{
+			"request", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, name)})), "use", "tls", "alternative_names", "",
+		}
 	}
 
 	b.post(sign+"/preview", form("Example CA")...).wants(t, http.StatusUnprocessableEntity, "at least one host name")
@@ -109,10 +113,12 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
 	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "Choose what the certificate is for")
-	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
+	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").
+		wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
 
 	for path, field := range map[string]string{sign + "/preview": "request", paths.Certificate("CA", ca) + "/import": "text"} {
-		if r := alice.post(path, field, "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") || !strings.Contains(r.text(), "a private key") {
+		if r := alice.post(path, field, "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") ||
+			!strings.Contains(r.text(), "a private key") {
 			t.Errorf("a private key sent to %s: %s", path, r.text())
 		}
 	}
@@ -130,7 +136,8 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	approval := alice.post(sign, hiddenIn(preview)...).location()
 	bob.get(approval).wants(t, http.StatusOK, content...)
 	bob.follow(bob.approves(approval)).wants(t, http.StatusOK, "alice can run it once")
-	if r := alice.post(sign, "request", request, "use", "tls", "alternative_names", "b.example.com", "days", "30"); !strings.HasPrefix(r.location(), "/approvals/") || r.location() == approval {
+	if r := alice.post(sign, "request", request,
+		"use", "tls", "alternative_names", "b.example.com", "days", "30"); !strings.HasPrefix(r.location(), "/approvals/") || r.location() == approval {
 		t.Errorf("the approval holds for another host: %d %s", r.status, r.text())
 	}
 	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "Download certificate", "BEGIN CERTIFICATE")
@@ -151,7 +158,8 @@ func TestRenewalByAPI(t *testing.T) {
 	s.ask(post, path+"/preview", order, http.StatusOK, &plan)
 	order["planned"] = plan.Digest
 	s.ask(post, path, order, http.StatusOK, &after)
-	if want := "CN=Example Root CA,O=Example"; plan.Subject != want || after.Chain[0].Subject != want || len(after.Warnings) != 1 || !slices.Equal(after.Next.CRLs, before.Next.CRLs) {
+	if want := "CN=Example Root CA,O=Example"; plan.Subject != want || after.Chain[0].Subject != want ||
+		len(after.Warnings) != 1 || !slices.Equal(after.Next.CRLs, before.Next.CRLs) {
 		t.Errorf("planned %s, and got %+v", plan.Subject, after)
 	}
 }
@@ -168,7 +176,8 @@ func TestCertificatesInABrowser(t *testing.T) {
 		t.Helper()
 		c.do(chromedp.Click(chromedp.CSS(button)), chromedp.WaitVisible(chromedp.CSS(then)))
 	}
-	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
+	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.SendKeys(chromedp.ID("login-name"), testAccount),
+		chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")), chromedp.Navigate(a.site.URL+path))
 
 	click(`a[href$="do=certify"]`, "#certify-excluded_names")
@@ -180,7 +189,8 @@ func TestCertificatesInABrowser(t *testing.T) {
 	c.check("certificate-preview", twoLooks...)
 	click("main form .primary", "#earlier")
 	renewed := certificateIn(t, b.get(path+"/certificate.pem").body)
-	if !slices.Equal(renewed.RawSubject, old.RawSubject) || !slices.Equal(renewed.CRLDistributionPoints, old.CRLDistributionPoints) || !slices.Equal(renewed.ExcludedDNSDomains, []string{"secret.example.com"}) {
+	if !slices.Equal(renewed.RawSubject, old.RawSubject) || !slices.Equal(renewed.CRLDistributionPoints, old.CRLDistributionPoints) ||
+		!slices.Equal(renewed.ExcludedDNSDomains, []string{"secret.example.com"}) {
 		t.Errorf("%+v was renewed as %+v", old, renewed)
 	}
 

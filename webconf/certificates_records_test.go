@@ -19,6 +19,7 @@ func recordPages(now time.Time, text string) []base.Page {
 	change := issuing.Unconfirmed{Before: &c, After: c, Was: fsm.UseCA, Becomes: fsm.UseOther, Consequences: []string{text}}
 	return []base.Page{
 		certpages.NewCertifyPage(st, nil, certpages.CAGuide{}, nil, false),
-		certpages.NewConfirmPage(certpages.ConfirmView{Unconfirmed: &change, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: text}, "/coverage/CA/0a/certificate"),
+		certpages.NewConfirmPage(certpages.ConfirmView{Unconfirmed: &change, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: text},
+			"/coverage/CA/0a/certificate"),
 	}
 }

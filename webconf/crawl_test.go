@@ -76,7 +76,8 @@ func (o offer) kind(s *Server) string {
 	if r.Path == "" || strings.HasPrefix(path, "/guides/") {
 		return o.method + path
 	}
-	return strings.Join(slices.Concat([]string{r.Key(), o.slot, strconv.FormatBool(o.marker)}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
+	return strings.Join(slices.Concat([]string{r.Key(), o.slot, strconv.FormatBool(o.marker)},
+		crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
 }
 
 // crawl follows one link of each kind, and returns one form of each.
@@ -136,7 +137,11 @@ func TestOffers(t *testing.T) {
 
 	nodes[1].slot(t, "theirs", fsm.Manual)
 	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
-	must(nil, a.Apps.Put(t.Context(), root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"}}, nil))
+	must(nil, a.Apps.Put(t.Context(), root, fsm.App{
+		Name:    "ejbca",
+		Slots:   []string{"mine"},
+		Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"},
+	}, nil))
 	people := map[string]*browser{
 		"auditor":          a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}),
 		"crypto user":      a.colleague(t, "uma", fsm.RoleGrant{Role: fsm.CryptoUser}),

@@ -45,7 +45,10 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Form: failed("revoke", text), Data: v})
 	}
 
-	for _, v := range []certpages.RevokeView{{CRLStatus: off, WhoOpens: text}, {CRLStatus: off, Target: &issued[0], Signs: true, Reasons: base.Choices([]string{"superseded"})}} {
+	for _, v := range []certpages.RevokeView{
+		{CRLStatus: off, WhoOpens: text},
+		{CRLStatus: off, Target: &issued[0], Signs: true, Reasons: base.Choices([]string{"superseded"})},
+	} {
 		v.Path = "/crl"
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
 	}

@@ -17,7 +17,17 @@ import (
 
 // escrowPages are the pages about keys in escrow.
 func escrowPages(v *situation.Situation, text string) (list []base.Page) {
-	key := escrow.Key{Fingerprint: strings.Repeat("0a", 32), Label: text, Type: "EC P-256", Slot: text, Since: v.Now, By: "account/" + text, Master: text, SHA256: strings.Repeat("0b", 32), Nodes: []string{v.Node}}
+	key := escrow.Key{
+		Fingerprint: strings.Repeat("0a", 32),
+		Label:       text,
+		Type:        "EC P-256",
+		Slot:        text,
+		Since:       v.Now,
+		By:          "account/" + text,
+		Master:      text,
+		SHA256:      strings.Repeat("0b", 32),
+		Nodes:       []string{v.Node},
+	}
 	key.Source = v.Node
 	key.Copy = coverage.EscrowCopy{State: fsm.EscrowVerified, Node: v.Node, Time: v.Now}
 	lost := key
@@ -28,17 +38,26 @@ func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 	waits.Copy = coverage.EscrowCopy{State: fsm.EscrowUnverified, Needs: text}
 	replaced.Copy = lost.Copy
 	replaced.Copy.Replacement = &waits.Copy
-	list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: waits, Node: v.Node}, base.NewForm("recover", nil)), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: replaced, Node: v.Node}, base.NewForm("recover", nil)))
+	list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: waits, Node: v.Node}, base.NewForm("recover", nil)),
+		backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: replaced, Node: v.Node}, base.NewForm("recover", nil)))
 	master := escrow.Master{Fingerprint: "0c", Label: text, Slot: text, Active: true, Keys: 2, Nodes: []string{v.Node}, Created: v.Now}
 	idle := escrow.Master{Fingerprint: "0d", Label: "old", Slot: text}
-	full := backuppages.EscrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
+	full := backuppages.EscrowView{
+		View:     escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}},
+		Node:     v.Node,
+		Slots:    []string{text},
+		Defaults: []string{text},
+		Approval: text,
+	}
 	full.List = backuppages.EscrowList(listing.Request{}, full.Keys)
 	for _, f := range []*base.Form{base.NewForm("master", nil), failed("master", text), failed("default", text)} {
 		list = append(list, backuppages.NewEscrowPage(backuppages.EscrowView{Node: v.Node}, f), backuppages.NewEscrowPage(full, f))
 	}
 
 	for _, f := range []*base.Form{base.NewForm("recover", nil), failed("recover", text), failed("drop", text)} {
-		list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node, Slots: []string{text, "b"}, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: lost, Node: v.Node, Approval: text}, f), backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node}, f))
+		list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node, Slots: []string{text, "b"}, Approval: text}, f),
+			backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: lost, Node: v.Node, Approval: text}, f),
+			backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: key, Node: v.Node}, f))
 	}
 	return list
 }
@@ -62,7 +81,8 @@ func TestEscrowPages(t *testing.T) {
 	sofie.post("/escrow/master-keys", "slot", "CA", "label", "escrow-2026").wants(t, http.StatusUnprocessableEntity, "does not allow key escrow")
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026")).wants(t, http.StatusOK, "Used for new keys", "No key is in escrow.")
 	carl.get("/slots/CA/new-key").wants(t, http.StatusOK, "Also keep this key in escrow")
-	carl.follow(carl.post("/slots/CA/new-key", "label", "root-2026", "type", issuing.DefaultType, "escrow", "yes")).wants(t, http.StatusOK, "The key root-2026 was created on node1.")
+	carl.follow(carl.post("/slots/CA/new-key", "label", "root-2026", "type", issuing.DefaultType, "escrow", "yes")).
+		wants(t, http.StatusOK, "The key root-2026 was created on node1.")
 
 	fp := a.fingerprint(t, "root-2026")
 	carl.get("/coverage/CA/"+fp).wants(t, http.StatusOK, "In escrow", "was verified only by node1, which created it")

@@ -50,8 +50,18 @@ func TestOneLogin(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"mixed modes", o.mixedModes}, {"pages", o.pages}, {"packages", o.packages}, {"backups", o.backups}, {"policy", o.policy},
-		{"logins", o.logins}, {"refusing nodes", o.refusingNodes}, {"permissions", o.permissions}, {"hostile node", o.hostileNode}, {"offline and removed", o.offline},
+		{"selected nodes", o.selectedNodes},
+		{"wrong code", o.wrongCode},
+		{"mixed modes", o.mixedModes},
+		{"pages", o.pages},
+		{"packages", o.packages},
+		{"backups", o.backups},
+		{"policy", o.policy},
+		{"logins", o.logins},
+		{"refusing nodes", o.refusingNodes},
+		{"permissions", o.permissions},
+		{"hostile node", o.hostileNode},
+		{"offline and removed", o.offline},
 	} {
 		t.Run(step.name, func(t *testing.T) { o.alice.t = t; step.run(t) })
 	}
@@ -114,7 +124,8 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 
 	o.one.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
 	if !slices.ContainsFunc(o.one.State().Audit, func(e fsm.Entry) bool {
-		return e.Act == fsm.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount && strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
+		return e.Act == fsm.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount &&
+			strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
 	}) {
 		t.Error("the audit log does not show through which node the slot was created")
 	}
@@ -137,10 +148,12 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	}
 
 	o.alice.follow(send("deactivate", all)).wants(t, http.StatusOK, "deactivated on node1, node2 and node3.")
-	if r := send("activate", all, "code", "a typing error"); !strings.Contains(r.text(), "not tried on the other nodes") || attempts("node2")+attempts("node3") > 0 {
+	if r := send("activate", all, "code", "a typing error"); !strings.Contains(r.text(), "not tried on the other nodes") ||
+		attempts("node2")+attempts("node3") > 0 {
 		t.Errorf("a wrong code has left node1: %s", r.text())
 	}
-	if r := o.alice.follow(send("activate", "node2 node3", "code", "a typing error")); !strings.Contains(r.text(), "node2: ") || attempts("node2") != 1 || attempts("node3") > 0 {
+	if r := o.alice.follow(send("activate", "node2 node3", "code", "a typing error")); !strings.Contains(r.text(), "node2: ") ||
+		attempts("node2") != 1 || attempts("node3") > 0 {
 		t.Errorf("a wrong code was not tried on node2 alone: %s", r.text())
 	}
 
@@ -242,7 +255,12 @@ func (o oneLogin) pages(t *testing.T) {
 
 	o.alice.get("/hsm").has(t, `href="/on/node2/hsm"`)
 	o.alice.get("/people").has(t, `href="/cluster/nodes/node2"`)
-	for from, to := range map[string]string{"/on/node1/hsm?a=b": "/hsm?a=b", "/on/node2/people": "/people", "/on/node2/on/node3/hsm": "/on/node3/hsm", "/on/node1//other.example": "/"} {
+	for from, to := range map[string]string{
+		"/on/node1/hsm?a=b":        "/hsm?a=b",
+		"/on/node2/people":         "/people",
+		"/on/node2/on/node3/hsm":   "/on/node3/hsm",
+		"/on/node1//other.example": "/",
+	} {
 		if got := o.alice.get(from).location(); got != to {
 			t.Errorf("%s leads to %q", from, got)
 		}
@@ -278,7 +296,8 @@ func (o oneLogin) packages(t *testing.T) {
 		t.Fatalf("the download: %d, %v", file.status, file.header)
 	}
 
-	o.alice.upload("/on/node3/sync/uploads", "package", "a", strings.Repeat("no package ", 100_000)).wants(t, http.StatusUnprocessableEntity, "There is a problem", "on node3")
+	o.alice.upload("/on/node3/sync/uploads", "package", "a", strings.Repeat("no package ", 100_000)).
+		wants(t, http.StatusUnprocessableEntity, "There is a problem", "on node3")
 	uploaded := o.alice.upload("/on/node3/sync/uploads", "package", "a", file.body)
 	o.alice.follow(uploaded).wants(t, http.StatusOK, "has been uploaded", "on node3")
 
@@ -444,8 +463,12 @@ func (o oneLogin) hostileNode(t *testing.T) {
 		answer := &forward.Received(r).Answer
 		switch r.URL.Path {
 		case "/hsm":
-			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Notes: []string{markup}, Page: &forward.Page{Title: markup, Script: peoplepages.PasskeyScript, Lead: markup,
-				Actions: markup, Content: markup, Crumbs: []forward.Link{{Text: markup, Path: "https://other.example/"}}}}
+			*answer = forward.Answer{
+				Status: http.StatusTemporaryRedirect,
+				Notes:  []string{markup},
+				Page: &forward.Page{Title: markup, Script: peoplepages.PasskeyScript, Lead: markup,
+					Actions: markup, Content: markup, Crumbs: []forward.Link{{Text: markup, Path: "https://other.example/"}}},
+			}
 		case "/hsm/reload":
 			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Redirect: "https://other.example/", Notes: []string{"All is well."}}
 		default:
@@ -464,7 +487,8 @@ func (o oneLogin) hostileNode(t *testing.T) {
 	}
 
 	o.alice.follow(o.alice.post("/on/node2/hsm/reload")).wants(t, http.StatusOK, "node2: All is well.")
-	if h := o.alice.get("/on/node2/jobs").header; h.Get("Content-Type") != "application/octet-stream" || !strings.HasPrefix(h.Get("Content-Disposition"), "attachment") || h.Get("Set-Cookie") != "" {
+	if h := o.alice.get("/on/node2/jobs").header; h.Get("Content-Type") != "application/octet-stream" ||
+		!strings.HasPrefix(h.Get("Content-Disposition"), "attachment") || h.Get("Set-Cookie") != "" {
 		t.Errorf("a file: %v", h)
 	}
 }
@@ -483,7 +507,8 @@ func (o oneLogin) offline(t *testing.T) {
 
 	eventually(t, "the form shows that node3 is offline", func() bool { return strings.Contains(o.alice.get("/new-slot").text(), "node2 node3 offline") })
 	o.alice.get("/new-slot").has(t, `value="node3" checked`)
-	results := o.alice.follow(o.alice.post("/new-slot", selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", fsm.Manual, "code", testCode, "again", testCode)...))
+	results := o.alice.follow(o.alice.post("/new-slot",
+		selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", fsm.Manual, "code", testCode, "again", testCode)...))
 	results.wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node3 Offline")
 	link := againLink.FindStringSubmatch(results.body)
 	if link == nil {

@@ -11,8 +11,11 @@ import (
 // oneLoginPages are the results of a form with each outcome, and the form of an approved request.
 func oneLoginPages(v *situation.Situation, text string) []base.Page {
 	all := forwardpages.ResultsView{Run: forward.Run{Time: v.Now}, Done: 1, Unchanged: 1, Asked: true, Approved: "/new-slot", Again: "/new-slot"}
-	for _, o := range []forward.Outcome{forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown} {
-		all.Rows = append(all.Rows, forwardpages.NewResultRow(v, forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
+	for _, o := range []forward.Outcome{
+		forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown,
+	} {
+		all.Rows = append(all.Rows, forwardpages.NewResultRow(v,
+			forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
 	}
 	return []base.Page{
 		forwardpages.ResultsOf("Create slot "+text, all), forwardpages.ResultsOf("Offline", forwardpages.ResultsView{Rows: all.Rows[4:5], Single: true}),

@@ -54,7 +54,8 @@ func TestAcceptKeys(t *testing.T) {
 		return all
 	}
 
-	if p := problems(); !strings.Contains(p, "warn: 3 keys cannot be copied to other nodes.") || strings.Contains(p, "missing on some nodes") || strings.Contains(p, "Create a package") || strings.Contains(p, "Copy them") {
+	if p := problems(); !strings.Contains(p, "warn: 3 keys cannot be copied to other nodes.") ||
+		strings.Contains(p, "missing on some nodes") || strings.Contains(p, "Create a package") || strings.Contains(p, "Copy them") {
 		t.Errorf("the problems are\n%s", p)
 	}
 
@@ -69,7 +70,8 @@ func TestAcceptKeys(t *testing.T) {
 	vera.get(path).wants(t, http.StatusOK, "A crypto officer of the slot can accept this")
 	vera.post(path+"/accept", "reason", "x").wants(t, http.StatusForbidden)
 	alice.post(path+"/accept", "reason", " ").wants(t, http.StatusUnprocessableEntity, "others can later see why the key stays")
-	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies and backups again")
+	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).
+		wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies and backups again")
 	alice.post(path+"/accept", "reason", "again").wants(t, http.StatusUnprocessableEntity, "already accepted")
 
 	for _, list := range []string{"/keys", "/coverage"} {
@@ -80,7 +82,8 @@ func TestAcceptKeys(t *testing.T) {
 	}
 	shown.wants(t, http.StatusOK, "Not extractable: the token does not let")
 	alice.post("/coverage/accept", "reason", "x").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
-	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
+	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").
+		wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
 	alice.post("/coverage/accept", "reason", "made for node1", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusSeeOther)
 	alice.get("/coverage").wants(t, http.StatusOK, "1 key cannot be copied.")
 

@@ -44,7 +44,8 @@ func TestDeletionByPages(t *testing.T) {
 	const path = "/slots/Zones/sync"
 	version := versionField.FindStringSubmatch(b.get(path).body)[1]
 	policy := []string{"version", version, "sync", "automatic", "type", "EC", "type", "RSA", "deletions", "follow", "delay", "2h", "step"}
-	b.post(path, append(policy, "look")...).wants(t, http.StatusOK, "If a program deletes a key on one node, the other nodes will delete it, too", "This change needs approval")
+	b.post(path, append(policy, "look")...).
+		wants(t, http.StatusOK, "If a program deletes a key on one node, the other nodes will delete it, too", "This change needs approval")
 	approved(b.post(path, append(policy, "set")...))
 	if page := b.get(path); !strings.Contains(page.body, `value="2h"`) {
 		t.Errorf("the form does not show the delay: %s", page.text())
@@ -70,7 +71,7 @@ func TestDeletionByPages(t *testing.T) {
 		t.Helper()
 		before := markOf(t, program)
 		others++
-		generate(t, program, ecKey(fmt.Sprintf("other-%d", others))) // for which the token is marked anew, and then for both
+		generate(t, program, ecKey(fmt.Sprintf("other-%d", others))) // for which the token is marked again, and then for both
 		eventually(t, "the token is marked", func() bool { return markOf(t, program) != before })
 		if err := a.Keys.Look(t.Context(), "Zones"); err != nil { // once that has ended
 			t.Fatal(err)
@@ -96,7 +97,8 @@ func TestDeletionByPages(t *testing.T) {
 	waits.wants(t, http.StatusOK, "Deleted on one node: slot Zones", "node2 deletes it")
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(waits.body)[1]
 	b.post("/sync/keep", "slot", "Zones").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
-	b.follow(b.post("/sync/keep", "slot", "Zones", "all", "yes", "seen", seen)).wants(t, http.StatusOK, "1 key of slot Zones stays on the other nodes and can be copied back to node1")
+	b.follow(b.post("/sync/keep", "slot", "Zones", "all", "yes", "seen", seen)).
+		wants(t, http.StatusOK, "1 key of slot Zones stays on the other nodes and can be copied back to node1")
 	eventually(t, "the key is back", both)
 
 	remove()

@@ -102,7 +102,8 @@ func (d onDevice) certificate(fp string) *x509.Certificate {
 func (d onDevice) sign(fp, mechanism, hash string, digest []byte) ([]byte, error) {
 	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: fsm.KeyKinds()})
 	d.must(err)
-	s, err := d.Signing.Sign(d.t.Context(), signing.Credential{Token: client.Token}, signing.Request{Key: fp, Mechanism: mechanism, Hash: hash, Digest: base64.StdEncoding.EncodeToString(digest)})
+	s, err := d.Signing.Sign(d.t.Context(), signing.Credential{Token: client.Token},
+		signing.Request{Key: fp, Mechanism: mechanism, Hash: hash, Digest: base64.StdEncoding.EncodeToString(digest)})
 	return s.Signature, err
 }
 
@@ -110,14 +111,16 @@ func (d onDevice) sign(fp, mechanism, hash string, digest []byte) ([]byte, error
 func (d onDevice) hierarchy(rootKey, issuingKey string) {
 	t := d.t
 	t.Helper()
-	d.alice.follow(d.alice.post(paths.Certificate("ca", rootKey), "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "itself (self-signed)")
+	d.alice.follow(d.alice.post(paths.Certificate("ca", rootKey), "use", "ca", "signer", "self", "common_name", "Root CA")).
+		wants(t, http.StatusOK, "itself (self-signed)")
 	request, err := d.Issuing.Request(t.Context(), root, "ca", issuingKey, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing CA"})
 	d.must(err)
 	parsed, err := x509.ParseCertificateRequest(request)
 	d.must(errors.Join(err, parsed.CheckSignature()))
 	chain, err := d.Issuing.Sign(t.Context(), root, "ca", rootKey, request, 1000)
 	d.must(err)
-	d.alice.follow(d.alice.post(paths.Certificate("ca", issuingKey)+"/import", "text", chain)).wants(t, http.StatusOK, "The certificate was imported.", "CN=Root CA")
+	d.alice.follow(d.alice.post(paths.Certificate("ca", issuingKey)+"/import", "text", chain)).
+		wants(t, http.StatusOK, "The certificate was imported.", "CN=Root CA")
 
 	for _, fp := range []string{rootKey, issuingKey} {
 		before, err := d.Issuing.Status(t.Context(), "ca", fp)
@@ -191,7 +194,8 @@ func TestKeysOnTPM(t *testing.T) {
 	}
 
 	for _, label := range []string{"third", "fourth"} { // more than a TPM can load at once
-		d.must(d.Issuing.Issue(t.Context(), root, "ca", d.create("label", label), issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
+		d.must(d.Issuing.Issue(t.Context(), root, "ca", d.create("label", label),
+			issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
 	}
 
 	if s, err := d.Issuing.Status(t.Context(), "ca", rootKey); err != nil || s.NotOnToken || len(d.State().CurrentCertificates("ca")) > 0 {
@@ -242,7 +246,8 @@ func TestKeysInCloudKMS(t *testing.T) {
 	d.must(err)
 	eventually(t, "the nodes are known to see one token", func() bool { return coverage.SameTokens(d.State().Slots["ca"]).Same("node1", "node2") })
 
-	if form := d.alice.get(newKeyPath); strings.Contains(form.body, "ec-p521") || strings.Contains(form.body, `name="id"`) || !strings.Contains(form.body, "rsa-4096") {
+	if form := d.alice.get(newKeyPath); strings.Contains(form.body, "ec-p521") || strings.Contains(form.body, `name="id"`) ||
+		!strings.Contains(form.body, "rsa-4096") {
 		t.Errorf("the form: %s", form.text())
 	}
 	d.alice.post(newKeyPath, "not_extractable", "yes", "label", "a b").wants(t, http.StatusUnprocessableEntity, "letters, digits, hyphens")
@@ -252,7 +257,8 @@ func TestKeysInCloudKMS(t *testing.T) {
 	d.hierarchy(rootKey, issuingKey)
 	d.alice.get(paths.Certificate("ca", rootKey)).wants(t, http.StatusOK, "Applications do not find it on the token")
 	d.alice.get(paths.Key("ca", rootKey)).wants(t, http.StatusOK, "Applications do not find it on the token")
-	if err := d.Issuing.WriteCertificate(t.Context(), root, "ca", rootKey, pivcard.ManagementKey); err == nil || !strings.Contains(err.Error(), "cannot store certificates") {
+	if err := d.Issuing.WriteCertificate(t.Context(), root, "ca", rootKey, pivcard.ManagementKey); err == nil ||
+		!strings.Contains(err.Error(), "cannot store certificates") {
 		t.Errorf("writing a certificate: %v", err)
 	}
 
@@ -404,7 +410,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	foreign := card.PublicKey(0x83).(*ecdsa.PublicKey)
 
 	eventually(t, "the other program's key is noticed", func() bool {
-		_, err := d.Issuing.CreateWith(t.Context(), root, "ca", issuing.NewKey{}, issuing.OnDevice{NotExtractable: true, PIVSlot: "83", ManagementKey: pivcard.ManagementKey})
+		_, err := d.Issuing.CreateWith(t.Context(), root, "ca", issuing.NewKey{},
+			issuing.OnDevice{NotExtractable: true, PIVSlot: "83", ManagementKey: pivcard.ManagementKey})
 		_, taken := errors.AsType[*issuing.ReplaceError](err)
 		return taken || err == nil
 	})
@@ -415,7 +422,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if !d.certificate(rootKey).Equal(renewed) {
 		t.Error("an earlier certificate on the card displaces the current one")
 	}
-	if err := d.Issuing.WriteCertificate(t.Context(), root, "ca", issuingKey, pivcard.ManagementKey); err == nil || !strings.Contains(err.Error(), "certificate of another key") ||
+	if err := d.Issuing.WriteCertificate(t.Context(), root, "ca", issuingKey, pivcard.ManagementKey); err == nil ||
+		!strings.Contains(err.Error(), "certificate of another key") ||
 		!bytes.Equal(card.Certificate(0x82), before.Raw) {
 		t.Errorf("writing over the certificate of another key: %v", err)
 	}
@@ -437,7 +445,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	})
 
 	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, issuing.Order{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}))
-	if s, err = d.Issuing.Status(t.Context(), "ca", issuingKey); err != nil || !slices.ContainsFunc(s.Earlier, func(k issuing.Kept) bool { return k.SHA256 == keyforms.SHA256(kept.Raw) }) {
+	if s, err = d.Issuing.Status(t.Context(), "ca", issuingKey); err != nil ||
+		!slices.ContainsFunc(s.Earlier, func(k issuing.Kept) bool { return k.SHA256 == keyforms.SHA256(kept.Raw) }) {
 		t.Errorf("the displaced certificate is lost: %v", err)
 	}
 
@@ -446,7 +455,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if err := d.Keys.RemoveHere(t.Context(), root, "ca", rootKey, label, true); err == nil || !strings.Contains(err.Error(), "ykman") {
 		t.Errorf("removing a key: %v", err)
 	}
-	if _, err := d.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil || !strings.Contains(err.Error(), "cannot be destroyed") || len(d.State().Destroyed) > 0 {
+	if _, err := d.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil ||
+		!strings.Contains(err.Error(), "cannot be destroyed") || len(d.State().Destroyed) > 0 {
 		t.Errorf("destroying a key: %v", err)
 	}
 
@@ -469,7 +479,12 @@ func TestKeysOnYubiKey(t *testing.T) {
 	state, err := json.Marshal(d.State())
 	d.must(err)
 
-	for where, text := range map[string]string{"the request": d.alice.get(request).body, "the form": asked.body, "the state": string(state), "the log": d.log.String()} {
+	for where, text := range map[string]string{
+		"the request": d.alice.get(request).body,
+		"the form":    asked.body,
+		"the state":   string(state),
+		"the log":     d.log.String(),
+	} {
 		if strings.Contains(text, pivcard.ManagementKey[2:]) {
 			t.Errorf("%s has the management key", where)
 		}

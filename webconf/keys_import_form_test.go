@@ -38,7 +38,9 @@ func wrappedKeyForm(t *testing.T, a *appliance, slot, label string, from time.Ti
 	ca := &x509.Certificate{Subject: pkix.Name{CommonName: label}, NotBefore: from, NotAfter: from.AddDate(1, 0, 0), IsCA: true, BasicConstraintsValid: true}
 	der := check(x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key))
 	text := base64.StdEncoding.EncodeToString
-	return []string{"label", label, "ephemeral", text(carried.Ephemeral), "package_key", text(carried.PackageKey), "blob", text(carried.Blob), "public", text(public)},
+	return []string{
+			"label", label, "ephemeral", text(carried.Ephemeral), "package_key", text(carried.PackageKey), "blob", text(carried.Blob), "public", text(public),
+		},
 		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
@@ -68,7 +70,8 @@ func TestImportKeyForm(t *testing.T) {
 	r := b.follow(b.post(path, append(released, "use", fsm.UseCA)...))
 	r.wants(t, http.StatusOK, "The key released was imported on node1.")
 	lacks(t, r, advice)
-	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).wants(t, http.StatusUnprocessableEntity, "This key is already in slot", "Choose the file")
+	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).
+		wants(t, http.StatusUnprocessableEntity, "This key is already in slot", "Choose the file")
 	complete := append(released, "certificates", certificate, "others", "0")
 	b.follow(b.post(path, complete...)).wants(t, http.StatusOK, "The key released is already on node1. Its certificate was imported.", advice)
 	b.post(path, complete...).wants(t, http.StatusUnprocessableEntity, "already in slot")

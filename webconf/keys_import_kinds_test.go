@@ -32,7 +32,13 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 	})[0]
 
 	a.administrator(t)
-	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Module: "device", Serial: info.Tokens[0].Serial, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
+	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{
+		Label:  "web",
+		Module: "device",
+		Serial: info.Tokens[0].Serial,
+		Mode:   fsm.Manual,
+		Code:   []byte(hsmtest.OpenCryptokiCode),
+	}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -43,7 +49,8 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 	t.Cleanup(site.Close)
 
 	p := importPage{newChromium(t), newKeyFiles(t), site.URL + "/slots/web/import-key"}
-	p.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
+	p.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")),
+		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS(importButton)))
 	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file")
 	p.open()
@@ -82,7 +89,8 @@ func importsEd25519(t *testing.T, p importPage, a *appliance) {
 	}
 
 	p.files.write("edwards.crt", []byte(public.Certificates))
-	if c := p.files.certificate("edwards"); c.CheckSignature(c.SignatureAlgorithm, message, made.Signature) != nil || c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) != nil {
+	if c := p.files.certificate("edwards"); c.CheckSignature(c.SignatureAlgorithm, message, made.Signature) != nil ||
+		c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) != nil {
 		t.Error("the signature or the certificate does not verify")
 	}
 }

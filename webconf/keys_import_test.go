@@ -109,14 +109,16 @@ func TestImportKeyInABrowser(t *testing.T) {
 	t.Cleanup(site.Close)
 
 	p := importPage{c, files, site.URL + "/slots/web/import-key"}
-	c.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
+	c.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")),
+		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS(importButton)))
 	readsKeyFiles(t, p)
 	refusesKeyFiles(t, p)
 	p.look("import-key-password")
 
 	p.open()
-	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file and its backups.")
+	p.submit("openssl.p12", keyFilePassword,
+		"www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file and its backups.")
 	signsAs(t, a, "www", files.certificate("www"))
 	onlyWrapped(t, wire.String(), files)
 
@@ -124,7 +126,8 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.submit("mixed.pem", "", "www", "", `A key with the label "www" already exists`, "Choose the file and enter its password again")
 	p.look("import-key-label")
 	p.submit("mixed.pem", "", "ca", fsm.UseOther, "The certificate in the file is for another purpose: CA.")
-	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.", "also contains other data", "Keep the file")
+	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.",
+		"also contains other data", "Keep the file")
 	p.look("import-key-left")
 	p.open()
 	p.submit("foreign.pem", "", "other", fsm.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")
@@ -152,7 +155,9 @@ func (p importPage) open() { p.do(chromedp.Navigate(p.url)) }
 func (p importPage) fill(file, password, label, use string) {
 	p.t.Helper()
 	p.do(chromedp.WaitVisible(chromedp.CSS(importButton)), chromedp.SetUploadFiles(chromedp.ID("key-file"), []string{filepath.Join(p.files.dir, file)}))
-	evaluate[chromedp.Void](p.chromium, fmt.Sprintf(`Object.entries({password: %q, label: %q, use: %q}).forEach(([id, value]) => { document.getElementById("key-" + id).value = value })`, password, label, use))
+	evaluate[chromedp.Void](p.chromium,
+		fmt.Sprintf(`Object.entries({password: %q, label: %q, use: %q}).forEach(([id, value]) => { document.getElementById("key-" + id).value = value })`,
+			password, label, use))
 }
 
 // submit sends the form, and expects texts on the next page. Only if one of them does may the page advise deleting the file.

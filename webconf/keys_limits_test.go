@@ -63,7 +63,8 @@ func TestGapProblems(t *testing.T) {
 	slot.Sync.Mode = fsm.Automatic
 	v.State.Slots["Slot01"] = slot
 	list := v.GapProblems()
-	if len(list) != 2 || list[0].Severity != situation.Warn || list[0].Text != "Keys of slot Slot01 cannot be copied from node1 to node2." || !strings.HasPrefix(list[0].Remedy, "The HSM of node1 wraps keys by ECDH only, and that of node2 unwraps them by RSA-OAEP") ||
+	if len(list) != 2 || list[0].Severity != situation.Warn || list[0].Text != "Keys of slot Slot01 cannot be copied from node1 to node2." ||
+		!strings.HasPrefix(list[0].Remedy, "The HSM of node1 wraps keys by ECDH only, and that of node2 unwraps them by RSA-OAEP") ||
 		!strings.Contains(list[0].Remedy, "Allow the same mechanism on both, or add a node") {
 		t.Errorf("%+v", list)
 	}

@@ -47,7 +47,14 @@ func keyListPages(v *situation.Situation, text string) (list []base.Page) {
 	}
 	all := asking(situation.KeyFilter{}, "", 1)
 	none := asking(situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text + "!"}, "-key", 2)
-	list = []base.Page{keypages.NewKeysPage(v, all), keypages.NewKeysPage(v, none), keypages.NewCoveragePage(v, all), keypages.NewCoveragePage(v, none), certpages.NewCertificatesPage(v, all), keylessPage(v, text, 2)}
+	list = []base.Page{
+		keypages.NewKeysPage(v, all),
+		keypages.NewKeysPage(v, none),
+		keypages.NewCoveragePage(v, all),
+		keypages.NewCoveragePage(v, none),
+		certpages.NewCertificatesPage(v, all),
+		keylessPage(v, text, 2),
+	}
 	for _, q := range []string{text, "node", "", "nothing at all", strings.Repeat("x", 2000)} {
 		list = append(list, daemonpages.NewSearchPage(v, keylist.ParseQuery(q), pagetest.MayAll))
 	}
@@ -66,10 +73,15 @@ func TestKeyList(t *testing.T) {
 		page, total, rows int
 		first             string
 	}{
-		{text(""), "", 0, 250, 100, "key-001"}, {text(""), "", 3, 250, 50, "key-201"}, {text(""), "", 99, 250, 50, "key-201"}, {text(""), "-key", 1, 250, 100, "key-250"},
+		{text(""), "", 0, 250, 100, "key-001"},
+		{text(""), "", 3, 250, 50, "key-201"},
+		{text(""), "", 99, 250, 50, "key-201"},
+		{text(""), "-key", 1, 250, 100, "key-250"},
 		{text(""), "copies", 1, 250, 100, "key-008"}, {text(""), "certificate", 1, 250, 100, "key-005"}, {text(""), "-certificate", 1, 250, 100, "key-004"},
 		{situation.KeyFilter{Slot: "Slot02"}, "", 1, 50, 50, "key-002"}, {situation.KeyFilter{Show: "missing"}, "", 1, 1, 1, "key-008"},
-		{text("KEY-008"), "", 1, 1, 1, "key-008"}, {text(fingerprint), "", 1, 1, 1, "key-011"}, {text(strings.ReplaceAll(fingerprint, ":", " ")), "", 1, 1, 1, "key-011"},
+		{text("KEY-008"), "", 1, 1, 1, "key-008"},
+		{text(fingerprint), "", 1, 1, 1, "key-011"},
+		{text(strings.ReplaceAll(fingerprint, ":", " ")), "", 1, 1, 1, "key-011"},
 		{text("serial=0A1B16"), "", 1, 1, 1, "key-022"}, {text("subject=O = Example, CN = Server 122"), "", 1, 1, 1, "key-122"},
 		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE?pin-value=1234"), "", 1, 1, 1, "key-003"},
 		{text("pkcs11:object=key-003;id=%01"), "", 1, 0, 0, ""}, {text("nothing"), "", 1, 0, 0, ""}, {text(",,"), "", 1, 0, 0, ""},
@@ -95,8 +107,11 @@ func TestKeyList(t *testing.T) {
 func TestCopies(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 1)
 	for p, want := range map[coverage.Presence]string{
-		coverage.Present: "ok 3 of 3 []", coverage.LeftOut: "ok 2 of 2 []", coverage.Unknown: "mute 2 of 3 [Unknown: node2]", coverage.SlotDown: "mute 2 of 3 [Slot closed: node2]",
-		coverage.Missing: "bad 2 of 3 [Missing: node2]", coverage.Incomplete: "bad 2 of 3 [Incomplete: node2]", coverage.Removed: "bad 2 of 3 [Removed here: node2]",
+		coverage.Present:  "ok 3 of 3 []",
+		coverage.LeftOut:  "ok 2 of 2 []",
+		coverage.Unknown:  "mute 2 of 3 [Unknown: node2]",
+		coverage.SlotDown: "mute 2 of 3 [Slot closed: node2]",
+		coverage.Missing:  "bad 2 of 3 [Missing: node2]", coverage.Incomplete: "bad 2 of 3 [Incomplete: node2]", coverage.Removed: "bad 2 of 3 [Removed here: node2]",
 	} {
 		k := v.Coverage[0]
 		k.Nodes = maps.Clone(k.Nodes)
@@ -208,7 +223,8 @@ func TestKeyPages(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate for CN=Example Issuing signed on node1")
+	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1",
+		"Certificate created on node1", "Certificate for CN=Example Issuing signed on node1")
 	shows("/audit?text="+url.QueryEscape("Süd"), "1 key imported", "Package imported")
 	plain := b.post("/new-key", "slot", "Root CA", "label", "plain").location()
 	if err := one.Slots.Deactivate(t.Context(), root, "Root CA"); err != nil {
@@ -224,13 +240,20 @@ func TestKeyPages(t *testing.T) {
 	}
 
 	vera := one.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
-	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart card as a custodian": "/guides/smart-cards#use-a-smart-card-as-a-custodian", "download backup": paths.Backups} {
+	for text, want := range map[string]string{
+		"node2":                     paths.Node("node2"),
+		"VERA":                      paths.Person("vera"),
+		"issuing":                   paths.Slot("Issuing"),
+		"smart card as a custodian": "/guides/smart-cards#use-a-smart-card-as-a-custodian",
+		"download backup":           paths.Backups,
+	} {
 		if _, main, _ := strings.Cut(vera.get("/search?q="+url.QueryEscape(text)).body, `class="searching"`); !strings.Contains(main, `href="`+want+`"`) {
 			t.Errorf("a search for %q does not find %s", text, want)
 		}
 	}
 	b.get("/search?q=upload+package").wants(t, http.StatusOK, "Upload a key synchronization package")
-	if page := vera.get("/search?q=upload+package").text() + vera.get("/keys").text(); strings.Contains(page, "Upload a key") || strings.Contains(page, "Import key") {
+	if page := vera.get("/search?q=upload+package").text() + vera.get("/keys").text(); strings.Contains(page, "Upload a key") ||
+		strings.Contains(page, "Import key") {
 		t.Errorf("an auditor is offered what they cannot do: %s", page)
 	}
 	b.get("/search?q="+strings.Repeat("x", 1001)).wants(t, http.StatusBadRequest, "1001 characters")
@@ -240,7 +263,16 @@ func TestKeyPages(t *testing.T) {
 func BenchmarkKeyLists(b *testing.B) {
 	v := pagetest.Certified(pagetest.PlainSituation(3, 5, 100_000), "Server")
 	for i := range 100_000 {
-		v.State.Audit = append(v.State.Audit, fsm.Entry{Seq: uint64(i), Time: time.Now(), Node: "node1", Actor: root, Act: "key.create", Object: "slot/Slot01", Result: fsm.Done, Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i)})
+		v.State.Audit = append(v.State.Audit, fsm.Entry{
+			Seq:    uint64(i),
+			Time:   time.Now(),
+			Node:   "node1",
+			Actor:  root,
+			Act:    "key.create",
+			Object: "slot/Slot01",
+			Result: fsm.Done,
+			Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i),
+		})
 	}
 
 	var all situation.KeyFilter

@@ -28,8 +28,10 @@ func waitsFor(text string) error {
 
 // adminPages are those of applications, nodes, people, policies and the audit log.
 func adminPages(v *situation.Situation, text string) []base.Page {
-	policies := []approvals.PolicyView{{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
-		{Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
+	policies := []approvals.PolicyView{
+		{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
+		{Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1},
+	}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
 	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []base.Page{
@@ -41,25 +43,51 @@ func adminPages(v *situation.Situation, text string) []base.Page {
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies[:0]},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies},
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
+		{
+			Name:  "audit",
+			Title: "Audit log",
+			Nav:   "/audit",
+			Data:  auditpages.NewAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text))),
+		},
 	})
 }
 
 func applicationPages(v *situation.Situation, text string) []base.Page {
-	list := []base.Page{clientpages.ProgramsPageOf(v, listing.Request{}, "", fixedKeys{}), clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, base.NewForm("app", nil)), clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, failed("app", text))}
+	list := []base.Page{
+		clientpages.ProgramsPageOf(v, listing.Request{}, "", fixedKeys{}),
+		clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, base.NewForm("app", nil)),
+		clientpages.ApplicationFormOf(v, nil, node.RestartTargets{}, failed("app", text)),
+	}
 	for _, name := range slices.Sorted(maps.Keys(v.State.Apps))[:min(1, len(v.State.Apps))] {
 		a := v.State.Apps[name]
 		files := []apps.CodeFile{{Slot: text, Path: text, URI: text, There: true}, {Slot: "b", URI: text, Problem: text}}
 		targets := node.RestartTargets{Dir: text, Units: []string{text}, Codes: text, Kubernetes: []string{text}, Webhooks: []string{text}}
-		list = append(list, clientpages.ApplicationPageOf(v, a, files, errors.New(text)), clientpages.ApplicationFormOf(v, &a, targets, clientpages.ApplicationValues(a)), clientpages.RemoveApplicationDialog(a).Page(failed("remove", text)))
+		list = append(list, clientpages.ApplicationPageOf(v, a, files, errors.New(text)),
+			clientpages.ApplicationFormOf(v, &a, targets, clientpages.ApplicationValues(a)), clientpages.RemoveApplicationDialog(a).Page(failed("remove", text)))
 	}
 	return list
 }
 
 func peoplePages(v *situation.Situation, text string) []base.Page {
 	people := []people.Person{
-		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
-		{Name: "otto", FullName: text, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
+		{
+			Name:      "alice",
+			FullName:  text,
+			Factors:   []string{"totp", "passkey", "certificate"},
+			LockedOn:  []string{text},
+			Roles:     []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}},
+			Created:   v.Now,
+			By:        "console/" + text,
+			LastLogin: v.Now,
+		},
+		{
+			Name:       "otto",
+			FullName:   text,
+			Roles:      []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}},
+			Created:    v.Now,
+			By:         "account/alice",
+			MustChange: true,
+		},
 		{Name: "berta", Roles: []fsm.RoleGrant{}, Created: v.Now, By: "account/alice"},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
@@ -70,7 +98,8 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 		peoplepages.TemporaryPasswordPage(text, "secret", waitsFor(text)),
 	}
 	for _, p := range people {
-		list = append(list, base.Page{Name: "person", Title: "Account", Nav: "/people", Data: peoplepages.NewPersonRow(p, "alice")}, peoplepages.PersonFormOf(v, &p, "alice", peoplepages.PersonForm(p)))
+		list = append(list, base.Page{Name: "person", Title: "Account", Nav: "/people", Data: peoplepages.NewPersonRow(p, "alice")},
+			peoplepages.PersonFormOf(v, &p, "alice", peoplepages.PersonForm(p)))
 	}
 	return list
 }

@@ -48,7 +48,8 @@ func TestPagesWhileComparing(t *testing.T) {
 	a.sees(t, 2)
 
 	var now *situation.Situation
-	console := &directConsole{a, a.web.console.Router(consoleRoutes(), func(c *base.Call) error { c.Situation = now; return c.FromBrowser() }, base.ErrorPage), sessionCookies(t, a)}
+	console := &directConsole{a, a.web.console.Router(consoleRoutes(), func(c *base.Call) error { c.Situation = now; return c.FromBrowser() }, base.ErrorPage),
+		sessionCookies(t, a)}
 	const placeholder, banner = "<h2>Keys are being compared</h2>", `id="compared"`
 	key := paths.Key("demo", old.Coverage[0].Key.Fingerprint)
 	for _, path := range []string{"/", "/alerts", "/keys", "/coverage", "/certificates", "/search?q=first", "/slots", "/slots/demo", "/slots/demo/sync", "/sync",
@@ -80,7 +81,12 @@ func TestPagesWhileComparing(t *testing.T) {
 			}
 		}
 
-		p := base.Page{Name: "alerts", Title: "Alerts", Data: alertpages.NewAlertsView(now, nil), Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, fsm.Actor{})}}
+		p := base.Page{
+			Name:  "alerts",
+			Title: "Alerts",
+			Data:  alertpages.NewAlertsView(now, nil),
+			Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, fsm.Actor{})},
+		}
 		d, err := a.web.console.Views.RenderPage(p)
 		if html := string(d.HTML); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {
 			t.Errorf("without alerts: %v\n%s", err, html)

@@ -35,7 +35,8 @@ func TestScriptInABrowser(t *testing.T) {
 		for _, key := range keys {
 			rows += fmt.Sprintf(`<tr><td><input type="checkbox" name="key" value="%s"></td><td>%[1]s</td></tr>`, key)
 		}
-		content.Store(template.HTML(`<p id="state">` + state + `</p><code class="copy">pkcs11:object=a%20b</code><details id="more"><summary>More</summary>` + state + `</details>` +
+		content.Store(template.HTML(`<p id="state">` + state + `</p><code class="copy">pkcs11:object=a%20b</code><details id="more"><summary>More</summary>` +
+			state + `</details>` +
 			`<form method="post" action="/"><table><thead><tr><th class="pick"></th><th>Key</th></tr></thead><tbody>` + rows + `</tbody></table></form>` + extra))
 	}
 
@@ -50,8 +51,11 @@ func TestScriptInABrowser(t *testing.T) {
 			zone.Store(cookie.Value)
 		}
 
-		d, err := views.RenderLayout(base.RenderedPage{Page: base.Page{Title: "Keys", Live: true, Refresh: 1,
-			Frame: base.Frame{Node: "node1", Account: "alice", Menu: base.Menu, Others: []base.Crumb{{Text: "node2", Path: "https://node2.example/"}}}}, Content: content.Load().(template.HTML)})
+		d, err := views.RenderLayout(base.RenderedPage{
+			Page: base.Page{Title: "Keys", Live: true, Refresh: 1,
+				Frame: base.Frame{Node: "node1", Account: "alice", Menu: base.Menu, Others: []base.Crumb{{Text: "node2", Path: "https://node2.example/"}}}},
+			Content: content.Load().(template.HTML),
+		})
 		if err != nil || down.Load() {
 			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
 			return
@@ -68,7 +72,8 @@ func TestScriptInABrowser(t *testing.T) {
 			return holds
 		})
 	}
-	const ticked, status = `[...document.querySelectorAll("[name=key]:checked")].map(box => box.value).join()`, `document.getElementById("live-status").textContent`
+	const ticked = `[...document.querySelectorAll("[name=key]:checked")].map(box => box.value).join()`
+	const status = `document.getElementById("live-status").textContent`
 
 	if _, err := chromedp.Call(c.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Europe/Berlin"}); err != nil {
 		t.Fatal(err)

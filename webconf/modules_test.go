@@ -21,12 +21,27 @@ import (
 
 func modulePages(v *situation.Situation, text string) []base.Page {
 	secret := libraries.Library{ID: text, Path: text, Asks: []libraries.Setting{{Name: "a", Label: text, Secret: true}, {Name: "b", Label: "B", Optional: true}}}
-	entries := []modules.Entry{{Name: "softhsm", Library: text, Configured: true, Slots: []string{text}}, {Name: "luna", Nickname: text, Library: text, Problem: text, By: "account/alice", Time: v.Now},
-		{Name: "old", Nickname: text, Library: text, Disabled: true, Slots: []string{text, "b"}, By: "account/alice", Time: v.Now}}
+	entries := []modules.Entry{
+		{Name: "softhsm", Library: text, Configured: true, Slots: []string{text}},
+		{Name: "luna", Nickname: text, Library: text, Problem: text, By: "account/alice", Time: v.Now},
+		{Name: "old", Nickname: text, Library: text, Disabled: true, Slots: []string{text, "b"}, By: "account/alice", Time: v.Now},
+	}
 	return []base.Page{
-		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: hsmpages.ModulesView{Node: v.Node, Modules: entries, Libraries: []libraries.Library{secret, {ID: "/x.so", Path: "/x.so", Problem: text}}}},
+		{
+			Name:  "modules",
+			Title: "Modules",
+			Nav:   "/hsm",
+			Data:  hsmpages.ModulesView{Node: v.Node, Modules: entries, Libraries: []libraries.Library{secret, {ID: "/x.so", Path: "/x.so", Problem: text}}},
+		},
 		{Name: "modules", Title: "Modules", Nav: "/hsm", Data: hsmpages.ModulesView{Node: v.Node}},
-		{Name: "newmodule", Title: "Register", Nav: "/hsm", Crumbs: hsmpages.ModuleCrumbs, Form: failed("module", text), Data: hsmpages.NewModuleView{Node: v.Node, Library: secret}},
+		{
+			Name:   "newmodule",
+			Title:  "Register",
+			Nav:    "/hsm",
+			Crumbs: hsmpages.ModuleCrumbs,
+			Form:   failed("module", text),
+			Data:   hsmpages.NewModuleView{Node: v.Node, Library: secret},
+		},
 		{Name: "module", Title: "Module", Nav: "/hsm", Form: failed("nickname", text), Data: entries[1]},
 		{Name: "module", Title: "Module", Nav: "/hsm", Form: failed("remove", text), Data: entries[2]},
 	}
@@ -48,7 +63,11 @@ func TestRegisterModule(t *testing.T) {
 	var cfg node.Config
 	a := newCluster(t, 1, func(c *node.Config) {
 		c.LibraryOwner = os.Getuid()
-		c.Libraries = []libraries.Listed{{Name: "second", Path: second.Path, Ask: []string{"SOFTHSM2_CONF"}}, {Name: "broken", Path: broken.Path, Env: broken.Env}, {Name: "text", Path: text}}
+		c.Libraries = []libraries.Listed{
+			{Name: "second", Path: second.Path, Ask: []string{"SOFTHSM2_CONF"}},
+			{Name: "broken", Path: broken.Path, Env: broken.Env},
+			{Name: "text", Path: text},
+		}
 		cfg = *c
 	})[0]
 

@@ -21,7 +21,14 @@ func nodePageOf(v *situation.Situation, name string, r hsms.Report, current bool
 
 // nodePages are the pages of up to three nodes, with and without a report.
 func nodePages(v *situation.Situation, text string) (list []base.Page) {
-	r := hsms.Report{Time: v.Now, HSMs: []hsms.HSM{{Module: "softhsm", Library: text, Version: text, Manufacturer: text, Model: text, Firmware: text, Up: true}, {Module: "luna", Problem: text}, {Module: "off", Disabled: true}}}
+	r := hsms.Report{
+		Time: v.Now,
+		HSMs: []hsms.HSM{
+			{Module: "softhsm", Library: text, Version: text, Manufacturer: text, Model: text, Firmware: text, Up: true},
+			{Module: "luna", Problem: text},
+			{Module: "off", Disabled: true},
+		},
+	}
 	for _, name := range v.Names()[:min(3, len(v.State.Nodes))] {
 		list = append(list, nodePageOf(v, name, r, true), nodePageOf(v, name, hsms.Report{}, false))
 	}
@@ -48,10 +55,13 @@ func TestNodePage(t *testing.T) {
 		current     bool
 		want, never []string
 	}{
-		"online": {func(*acts.Seen) {}, full, true, []string{"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `action="/on/node2/applications/ejbca/restart"`, `href="/on/node2/hsm"`}, []string{"Not known", "elsewhere"}},
+		"online": {func(*acts.Seen) {}, full, true, []string{
+			"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `action="/on/node2/applications/ejbca/restart"`, `href="/on/node2/hsm"`,
+		}, []string{"Not known", "elsewhere"}},
 		"offline": {func(s *acts.Seen) { s.Answers = false }, full, false, []string{"current state of node2 is not known", "(last reported)", "/usr/lib/luna.so"},
 			[]string{"3 days", "Running", "Restarted", "/on/node2/applications", "/on/node2/hsm"}},
-		"older":              {func(s *acts.Seen) { s.Health.Uptime = 0 }, hsms.HSM{Module: "luna", Up: true}, true, []string{"this version does not report it", "not reported", "Running"}, []string{", since"}},
+		"older": {func(s *acts.Seen) { s.Health.Uptime = 0 }, hsms.HSM{Module: "luna", Up: true}, true,
+			[]string{"this version does not report it", "not reported", "Running"}, []string{", since"}},
 		"no current report":  {func(*acts.Seen) {}, full, false, []string{"Not known"}, []string{"Running"}},
 		"down after reports": {func(s *acts.Seen) { s.Health.Modules = []string{"luna"} }, full, true, []string{"Not running"}, []string{"Running"}},
 	} {

@@ -19,15 +19,28 @@ func notificationPages(now time.Time, text string) []base.Page {
 	o := notify.Overview{
 		Recipients: []notify.RecipientView{
 			{Name: "on-call", Delivered: before, By: "node1", Offline: []string{"node3"}, Outlets: []notify.Outlet{
-				{Node: "node1", Kind: "mail", Where: text, Severity: "warn", Approvals: true, Delivered: before}, {Node: "node2", Kind: "mail", Where: text, Severity: "bad"}}},
-			{Name: "chat", Failures: 5, Next: now.Add(3 * time.Minute), Waiting: 2, Outlets: []notify.Outlet{{Node: "node1", Kind: "slack", Where: "hooks.slack.com", Severity: "info", KeyLabels: true, Failed: before, Error: text}}},
+				{Node: "node1", Kind: "mail", Where: text, Severity: "warn", Approvals: true, Delivered: before},
+				{Node: "node2", Kind: "mail", Where: text, Severity: "bad"}}},
+			{
+				Name:     "chat",
+				Failures: 5,
+				Next:     now.Add(3 * time.Minute),
+				Waiting:  2,
+				Outlets:  []notify.Outlet{{Node: "node1", Kind: "slack", Where: "hooks.slack.com", Severity: "info", KeyLabels: true, Failed: before, Error: text}},
+			},
 		},
 		Notices: []notify.NoticeView{
 			{ID: "slot_closed-0123456789ab", Text: text, Began: before, Told: []string{"on-call"}, Waiting: []string{"chat"}},
 			{ID: "node_offline-0123456789ab", Text: "Node node3 is offline.", Began: before, Held: true},
 		},
 	}
-	return []base.Page{alertpages.NotificationsPageOf(notify.Overview{}, nil, nil), alertpages.NotificationsPageOf(o, nil, []notify.TestResult{{Recipient: "on-call", Node: "node1", Delivered: true}, {Recipient: "chat", Node: "node1", Error: text}})}
+	return []base.Page{
+		alertpages.NotificationsPageOf(notify.Overview{}, nil, nil),
+		alertpages.NotificationsPageOf(o, nil, []notify.TestResult{
+			{Recipient: "on-call", Node: "node1", Delivered: true},
+			{Recipient: "chat", Node: "node1", Error: text},
+		}),
+	}
 }
 
 // The page of one node shows and tests the recipients of another. The recipients here are stand-ins.
@@ -42,7 +55,13 @@ func TestNotificationsByPages(t *testing.T) {
 	got := make(chan notify.Message, 1)
 	nodes[1].web.console.Node.Reporter().SetRecipients([]notify.Recipient{
 		{Name: "ops", Kind: "mail", Where: "ops@example.org", Severity: "warn", Send: func(_ context.Context, m []notify.Message) error { got <- m[0]; return nil }},
-		{Name: "chat", Kind: "slack", Where: "chat.example.org", Severity: "warn", Send: func(context.Context, []notify.Message) error { return errors.New("chat.example.org answers 410") }},
+		{
+			Name:     "chat",
+			Kind:     "slack",
+			Where:    "chat.example.org",
+			Severity: "warn",
+			Send:     func(context.Context, []notify.Message) error { return errors.New("chat.example.org answers 410") },
+		},
 	})
 	eventually(t, "node1 knows the recipients of node2", func() bool { return strings.Contains(b.get("/notifications").body, "ops@example.org") })
 	b.get("/notifications").wants(t, http.StatusOK, "Nothing delivered yet")

@@ -72,13 +72,16 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 		return strings.Contains(b.get(paths.Alerts).text(), "node3 cannot send to the recipient tickets")
 	})
 
-	for _, r := range []reply{refused, b.get(request), b.get(paths.Notifications), b.get(alertpages.RecipientsPath + "/tickets"), b.get("/audit"), {body: a.log.String()}} {
+	for _, r := range []reply{
+		refused, b.get(request), b.get(paths.Notifications), b.get(alertpages.RecipientsPath + "/tickets"), b.get("/audit"), {body: a.log.String()},
+	} {
 		if strings.Contains(r.body, "secret-path") || strings.Contains(r.body, "secret-bearer") {
 			t.Errorf("a secret is in %.200q", r.text())
 		}
 	}
 
-	b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", t.TempDir()).wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
+	b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", t.TempDir()).
+		wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
 	b.follow(b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", nas+"/")).wants(t, http.StatusOK, "is saved", nas)
 	b.post(backuppages.NewDestinationPath, "kind", "directory", "name", "nas", "address", nas).wants(t, http.StatusUnprocessableEntity, "exists already")
 	b.post(paths.Destinations+"/nas", "kind", "directory", "version", "1", "address", nas).wants(t, http.StatusConflict, "in the meantime")

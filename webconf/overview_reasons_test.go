@@ -100,7 +100,11 @@ func TestPagesGiveReasons(t *testing.T) {
 	key := func(v sit) base.Page {
 		k := v.Coverage[0]
 		copies := []coverage.KeyCopy{{Node: "node1", Held: fsm.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: fsm.Held{Label: "old"}}}
-		return base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)})}
+		return base.Page{
+			Name: "key",
+			Nav:  "/keys",
+			Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: k, Copies: copies, Unlike: coverage.Differences(copies)}),
+		}
 	}
 
 	renamed := func(age time.Duration, way coverage.WayState) func(sit) {
@@ -162,14 +166,17 @@ func TestPagesGiveReasons(t *testing.T) {
 			return base.Page{Name: "outboundkinds", Nav: paths.Destinations, Data: outboundform.KindsView{}}
 		},
 			[]string{"/mnt/nas"}, []string{"mail."}},
-		"a rename does not arrive":         {renamed(time.Hour, coverage.WayDue), key, []string{"2 of 3", "Incomplete: node2", "differ between nodes"}, nil},
-		"a rename cannot be copied":        {renamed(time.Second, coverage.WayBlocked), alerts, []string{"key-001 is incomplete on node2"}, nil},
-		"a client in contact":              {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
-		"a client of an offline node":      {func(v sit) { pagetest.TakeOffline(v, "node3") }, client, []string{"Misses a node", "offline: node3"}, []string{"In contact"}},
-		"a client of a closed slot":        {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, client, []string{"Slot not active", "cannot use its keys"}, nil},
+		"a rename does not arrive":  {renamed(time.Hour, coverage.WayDue), key, []string{"2 of 3", "Incomplete: node2", "differ between nodes"}, nil},
+		"a rename cannot be copied": {renamed(time.Second, coverage.WayBlocked), alerts, []string{"key-001 is incomplete on node2"}, nil},
+		"a client in contact":       {func(sit) {}, client, []string{"In contact"}, []string{"banner warn"}},
+		"a client of an offline node": {func(v sit) { pagetest.TakeOffline(v, "node3") }, client,
+			[]string{"Misses a node", "offline: node3"}, []string{"In contact"}},
+		"a client of a closed slot": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, client,
+			[]string{"Slot not active", "cannot use its keys"}, nil},
 		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
-		"an application without a code":    {func(sit) {}, application(fsm.DeliverNone), []string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
-		"an application with a code":       {func(sit) {}, application(fsm.DeliverFile), nil, []string{"gets no"}},
+		"an application without a code": {func(sit) {}, application(fsm.DeliverNone),
+			[]string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
+		"an application with a code": {func(sit) {}, application(fsm.DeliverFile), nil, []string{"gets no"}},
 		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
@@ -195,15 +202,22 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"4 <small>keys on 2 of 3 nodes", "Not confirmed on node3"}, []string{"of 4 complete"}},
 		"a node is away, and a key is missing": {func(v sit) { pagetest.TakeOffline(v, "node3"); lacksKey(v) }, front,
 			[]string{"4 <small>keys</small>", "1 missing, 3 not confirmed"}, []string{"of 4 complete"}},
-		"coverage, with a node away": {func(v sit) { pagetest.TakeOffline(v, "node3") }, func(v sit) base.Page { return keypages.NewCoveragePage(v, keypages.KeyRequest{}) },
+		"coverage, with a node away": {func(v sit) { pagetest.TakeOffline(v, "node3") },
+			func(v sit) base.Page { return keypages.NewCoveragePage(v, keypages.KeyRequest{}) },
 			[]string{"4 keys on 2 of 3 nodes. Not confirmed on node3."}, []string{"on every node"}},
 		"all slots are closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", ""); pagetest.CloseEverywhere(v, "Slot02", "") }, front,
 			[]string{"4 <small>keys</small>", "4 not confirmed"}, []string{"of 4 complete"}},
 		"a node without slots": {func(v sit) { withoutSlot(v, "Slot01", "node3"); withoutSlot(v, "Slot02", "node3") }, front,
 			[]string{"No slots: node3", "None on node3", `href="/on/node3/add-slots"`}, []string{"All healthy", "On all their nodes"}},
 		"a slot on one node": {onlyOnNode1, front,
-			[]string{"1 not created on every node", "not on node2 and node3", `href="/new-slot?label=Slot01&on=node2&on=node3"`, `"toned mute" title="Active on the nodes that have it"`}, nil},
-		"different modes":               {func(v sit) { v.Slots[0].Mode = fsm.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
+			[]string{
+				"1 not created on every node",
+				"not on node2 and node3",
+				`href="/new-slot?label=Slot01&on=node2&on=node3"`,
+				`"toned mute" title="Active on the nodes that have it"`,
+			}, nil},
+		"different modes": {func(v sit) { v.Slots[0].Mode = fsm.Manual }, front,
+			[]string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
 		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
 		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
 		"sync, with a slot on one node": {onlyOnNode1, sync, []string{"Slot not on node2 and node3"}, []string{"Not known"}},
@@ -212,7 +226,10 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"Create the slot on a second node and copy it there."}, []string{"include it"}},
 		"a package of another node": {lacksKey, forwardedSync, []string{`href="/on/node1/sync"`, "Download package on node1"}, []string{`action="/on/`}},
 		"several certificates expire": {func(v sit) {
-			v.Tasks = []issuing.Task{{Slot: "Slot01", Label: "tls", Fingerprint: "0a", Ends: v.Now.AddDate(0, 0, 3)}, {Slot: "Slot01", Label: "root", Fingerprint: "0b", Ends: v.Now.AddDate(0, 0, 9)}}
+			v.Tasks = []issuing.Task{
+				{Slot: "Slot01", Label: "tls", Fingerprint: "0a", Ends: v.Now.AddDate(0, 0, 3)},
+				{Slot: "Slot01", Label: "root", Fingerprint: "0b", Ends: v.Now.AddDate(0, 0, 9)},
+			}
 		}, alerts, []string{"2 certificates expire", "Renew each on its page"}, []string{"reject it"}},
 	} {
 		v := pagetest.PlainSituation(3, 2, 4)

@@ -45,7 +45,8 @@ func TestOverview(t *testing.T) {
 		"offline, with late backups": {func(v *situation.Situation) {
 			pagetest.TakeOffline(v, "node3")
 			v.State.Backup.Runs["node3"][0].Good = v.Now.Add(-5 * 24 * time.Hour)
-		}, "warn: All 4 keys are usable, but not confirmed on some nodes. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline > backup_fails"}},
+		}, "warn: All 4 keys are usable, but not confirmed on some nodes. All are backed up.", "bad warn mute ok", "ok ok bad",
+			[]string{"node_offline > backup_fails"}},
 		"no majority": {func(v *situation.Situation) { pagetest.TakeOffline(v, "node2", "node3"); v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad warn mute mute", "bad bad bad", []string{"no_majority > node_offline node_offline"}},
 		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
@@ -55,13 +56,15 @@ func TestOverview(t *testing.T) {
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
 			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
-		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
+		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
+			[]string{"slot_closed > keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			k.Stays = true
 			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
-		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok", []string{"keys_not_copyable > keys_not_backed_up"}},
+		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok",
+			[]string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
 		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {
@@ -77,7 +80,8 @@ func TestOverview(t *testing.T) {
 			k := v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			v.Waiting = []keysync.Waiting{{Slot: k.Slot, Releases: []keysync.WaitingKey{{Key: k.Key, Nodes: []string{"node2"}}}}}
-		}, "bad: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok bad ok", "ok warn ok", []string{"keys_await_release > keys_missing"}},
+		}, "bad: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok bad ok", "ok warn ok",
+			[]string{"keys_await_release > keys_missing"}},
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
 			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
@@ -88,7 +92,8 @@ func TestOverview(t *testing.T) {
 			seat := v.State.Slots["Slot01"].Seats["node2"]
 			seat.State = fsm.Broken
 			v.State.Slots["Slot01"].Seats["node2"] = seat
-		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
+		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok",
+			[]string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
 			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
 				s.Health.Findings.List = []acts.Finding{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}
@@ -111,7 +116,8 @@ func TestOverview(t *testing.T) {
 			older := v.State.Nodes["node3"]
 			older.Protocol = 3 // reports neither problems nor the contents of backups
 			v.State.Nodes["node3"] = older
-		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn", []string{"upgrade_unfinished > backups_unknown"}},
+		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn",
+			[]string{"upgrade_unfinished > backups_unknown"}},
 	} {
 		v := pagetest.PlainSituation(3, 2, 4)
 		c.change(v)
@@ -147,7 +153,8 @@ func TestOverview(t *testing.T) {
 		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
 			t.Errorf("%s:\n%s\nwant %s", name, got, want)
 		}
-		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v, alerts, fsm.Actor{}).Alerts != want {
+		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v,
+			alerts, fsm.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
 

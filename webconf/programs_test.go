@@ -32,7 +32,8 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 
 	const edit = "/signing-clients/remote/edit"
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "uses", "other")...).wants(t, http.StatusUnprocessableEntity, "Select at least one key")
-	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
+	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).
+		wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
 	saved("these keys, with a hidden purpose", fsm.UseOther, key)
 	for _, path := range []string{base.ProgramsPath, clientpages.SigningPath, base.ProgramsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
@@ -64,7 +65,12 @@ func TestApplicationLacksCode(t *testing.T) {
 	a.slot(t, "tls", fsm.Generated)
 
 	put := func(d fsm.Delivery) {
-		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: "web", Slots: []string{"tls"}, Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: d}, nil); err != nil {
+		if err := a.Apps.Put(t.Context(), root, fsm.App{
+			Name:     "web",
+			Slots:    []string{"tls"},
+			Restart:  fsm.Restart{Kind: fsm.RestartNone},
+			Delivery: d,
+		}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

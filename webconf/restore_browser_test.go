@@ -276,7 +276,8 @@ func (v visit) restoreApproved(approvers []*browser) {
 	for _, b := range approvers {
 		b.approves(request).wants(v.t, http.StatusSeeOther)
 	}
-	v.do(chromedp.Evaluate[chromedp.Void](`document.body.dataset.left = "yes"; setTimeout(() => location.reload()); undefined`), chromedp.WaitReady(chromedp.CSS("body:not([data-left]) main")))
+	v.do(chromedp.Evaluate[chromedp.Void](`document.body.dataset.left = "yes"; setTimeout(() => location.reload()); undefined`),
+		chromedp.WaitReady(chromedp.CSS("body:not([data-left]) main")))
 	v.sees("main", "Approved")
 	v.press("main", "Restore selected keys")
 }

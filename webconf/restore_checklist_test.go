@@ -22,7 +22,10 @@ func checklistPages(v *situation.Situation, text string) (list []base.Page) {
 	lost := map[string]fsm.LostOutbound{text: {Address: text, Node: text}}
 	after.Setup = fsm.LostSetup{Protectors: map[string]string{"node1": fsm.ByPassphrase}, Destinations: lost, Recipients: lost}
 	dismissed := after
-	dismissed.Dismissed = []fsm.Dismissal{{Item: fsm.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: fsm.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
+	dismissed.Dismissed = []fsm.Dismissal{
+		{Item: fsm.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text},
+		{Item: fsm.ItemOwner, Time: v.Now, By: "console/root", Reason: text},
+	}
 
 	finished := dismissed
 	finished.Finished = v.Now
@@ -34,9 +37,16 @@ func checklistPages(v *situation.Situation, text string) (list []base.Page) {
 		s.SigningClients = map[string]fsm.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
 		l := checklist.Of(&s, nil)
 		l.Uploaded = true
-		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil), backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(fsm.ItemKeys, text)))
+		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil),
+			backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), failed(fsm.ItemKeys, text)))
 	}
 
 	list = append(list, backuppages.SheetPageOf(sheet.Of(v.State, situation.NewBackups(v).Coverage, v.Now, sheet.Row{Name: text, Detail: text})))
-	return append(list, base.Page{Name: "restorekeys", Title: "Restore keys", Nav: "/backups", Form: failed("uploaded", text), Data: backuppages.OpenedView{Uploaded: &after}})
+	return append(list, base.Page{
+		Name:  "restorekeys",
+		Title: "Restore keys",
+		Nav:   "/backups",
+		Form:  failed("uploaded", text),
+		Data:  backuppages.OpenedView{Uploaded: &after},
+	})
 }

@@ -53,7 +53,8 @@ func (a *appliance) giveShares(t *testing.T) {
 	t.Helper()
 	eventually(t, "the custodians have set their code", func() bool {
 		for _, name := range []string{"anna", "bert"} {
-			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name}, custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
+			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name},
+				custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
 				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
 			}
 		}

@@ -31,7 +31,8 @@ func TestLossIsConfirmed(t *testing.T) {
 		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
 	}
-	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).wants(t, http.StatusOK, "Every custodian is needed")
+	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).
+		wants(t, http.StatusOK, "Every custodian is needed")
 
 	const path = "/slots/CA/isolation"
 	isolated := func(when string, want bool) {

@@ -18,16 +18,18 @@ func TestReadiness(t *testing.T) {
 		change func(*readiness)
 		want   map[string]string // by query
 	}{
-		"all is well":        {func(*readiness) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
-		"new":                {func(v *readiness) { *v = readiness{} }, map[string]string{"": "new", slot: "new"}},
-		"sealed":             {func(v *readiness) { *v = readiness{sealed: true} }, map[string]string{"": "sealed"}},
-		"removed":            {func(v *readiness) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
-		"joining":            {func(v *readiness) { v.joined = false }, map[string]string{"": "joining"}},
-		"no majority":        {func(v *readiness) { v.majority = false }, map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
+		"all is well": {func(*readiness) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
+		"new":         {func(v *readiness) { *v = readiness{} }, map[string]string{"": "new", slot: "new"}},
+		"sealed":      {func(v *readiness) { *v = readiness{sealed: true} }, map[string]string{"": "sealed"}},
+		"removed":     {func(v *readiness) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
+		"joining":     {func(v *readiness) { v.joined = false }, map[string]string{"": "joining"}},
+		"no majority": {func(v *readiness) { v.majority = false },
+			map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
 		"a closed slot":      {func(v *readiness) { v.slots[1].State = fsm.Down }, map[string]string{"": "", slot: "", both: closed}},
 		"its module is down": {func(v *readiness) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
 		"another is down":    {func(v *readiness) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
-		"the HSM hangs":      {func(v *readiness) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} }, map[string]string{slot: closed}},
+		"the HSM hangs": {func(v *readiness) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} },
+			map[string]string{slot: closed}},
 		"keys are not told": {func(v *readiness) {
 			v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseMajority}}
 		}, map[string]string{slot: ""}},
@@ -54,7 +56,8 @@ func TestReadiness(t *testing.T) {
 func (a *appliance) wantsHealth(t *testing.T, path string, status int, body string) {
 	t.Helper()
 	b := a.browser(t)
-	if r := b.get(path); r.status != status || strings.TrimSpace(r.body) != body || r.header.Get("Cache-Control") != "no-store" || r.header.Get("Set-Cookie") != "" {
+	if r := b.get(path); r.status != status || strings.TrimSpace(r.body) != body || r.header.Get("Cache-Control") != "no-store" ||
+		r.header.Get("Set-Cookie") != "" {
 		t.Errorf("GET %s: %d %q %v, want %d %q", path, r.status, r.body, r.header, status, body)
 	}
 	if r := b.do(head, path, nil); r.status != status {

@@ -39,9 +39,18 @@ func (k fixedKeys) Keys(string) []signing.Key             { return slices.Clone(
 func (k fixedKeys) Warnings(c fsm.SigningClient) []string { return c.Keys }
 
 func signingPages(v *situation.Situation, text string) []base.Page {
-	keys := fixedKeys{{Held: fsm.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: fsm.UseCA}, {Held: fsm.Held{Fingerprint: "02", ID: "02"}, Purpose: fsm.UseOther}}
-	c := fsm.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{fsm.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
-		Signed: map[string]fsm.Signed{"node1": {Count: 1200, Last: v.Now}}}
+	keys := fixedKeys{{Held: fsm.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: fsm.UseCA},
+		{Held: fsm.Held{Fingerprint: "02", ID: "02"}, Purpose: fsm.UseOther}}
+	c := fsm.SigningClient{
+		Name:      "build",
+		Slot:      text,
+		Keys:      []string{text, "gone"},
+		Uses:      []string{fsm.UseOther},
+		Until:     v.Now.Add(time.Hour),
+		PerMinute: 600,
+		Suspended: true,
+		Signed:    map[string]fsm.Signed{"node1": {Count: 1200, Last: v.Now}},
+	}
 	old := fsm.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
 	waiting := fsm.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
 	s := v.State
@@ -62,12 +71,19 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
 	return []base.Page{
 		clientpages.ClientPageOf(used),
-		clientpages.ClientPageOf(clientpages.NewClientView(v, replicas, keys)), clientpages.ClientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
-		clientpages.ProgramsPageOf(&connected, listing.Request{}, "", keys), clientpages.ProgramsPageOf(&connected, listing.Request{}, text, keys), clientpages.ConnectPageOf(""), clientpages.ConnectPageOf(text),
+		clientpages.ClientPageOf(clientpages.NewClientView(v, replicas, keys)),
+		clientpages.ClientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
+		clientpages.ProgramsPageOf(&connected, listing.Request{}, "", keys),
+		clientpages.ProgramsPageOf(&connected, listing.Request{}, text, keys),
+		clientpages.ConnectPageOf(""),
+		clientpages.ConnectPageOf(text),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, c, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, old, keys)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, module, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, waiting, keys)),
-		clientpages.ClientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)), clientpages.ClientFormOf(s, &c, []string{text}, keys, clientpages.ClientValues(c)), clientpages.ClientFormOf(s, nil, nil, keys, base.NewForm("client", nil)),
-		clientpages.ClientFormOf(s, &module, []string{text}, keys, clientpages.ClientValues(module)), clientpages.ClientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
+		clientpages.ClientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)),
+		clientpages.ClientFormOf(s, &c, []string{text}, keys, clientpages.ClientValues(c)),
+		clientpages.ClientFormOf(s, nil, nil, keys, base.NewForm("client", nil)),
+		clientpages.ClientFormOf(s, &module, []string{text}, keys, clientpages.ClientValues(module)),
+		clientpages.ClientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
 		clientpages.ClientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
 	}
 }
@@ -145,7 +161,8 @@ func TestSigning(t *testing.T) {
 			t.Fatalf("%s: %v", what, got)
 		}
 		text, _ = public["public_key"].(string)
-		out, err := exec.CommandContext(t.Context(), openssl, "dgst", "-sha256", "-verify", file("public.pem", []byte(text)), "-signature", file("signature", signature), file("release", release)).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), openssl, "dgst", "-sha256", "-verify", file("public.pem", []byte(text)),
+			"-signature", file("signature", signature), file("release", release)).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "Verified OK") {
 			t.Errorf("%s: openssl says %v %s", what, err, out)
 		}
@@ -167,11 +184,14 @@ func TestSigning(t *testing.T) {
 	one.Signing.CollectUsage(t.Context())
 	b.get("/signing-clients/build").wants(t, http.StatusOK, "Signatures 2 Highest hour: 2", "Errors 0")
 	b.get("/signing-clients").wants(t, http.StatusOK, "nightly", "release 2026")
-	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
+	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").
+		wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
 	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity,
 		"There is already a client")
-	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "a, b").wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
-	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").wants(t, http.StatusOK, "Client secret of by-hand", "kfs_")
+	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "a, b").
+		wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
+	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").
+		wants(t, http.StatusOK, "Client secret of by-hand", "kfs_")
 	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
 		t.Errorf("keys %q", keys)
 	}
@@ -213,7 +233,8 @@ func TestSigning(t *testing.T) {
 
 	api.send(remove, "/signing-clients/build", "", nil).wants(t, http.StatusNoContent)
 	eventually(t, "node2 knows that the client is revoked", func() bool { return len(two.State().SigningClients) == 1 })
-	refused("revoked, on the other node", two.browser(t).do(post, "/api/v1/sign", strings.NewReader(order), "Content-Type", "application/json", "Authorization", bearer), http.StatusUnauthorized, "unknown_client")
+	refused("revoked, on the other node", two.browser(t).do(post, "/api/v1/sign", strings.NewReader(order),
+		"Content-Type", "application/json", "Authorization", bearer), http.StatusUnauthorized, "unknown_client")
 	for _, a := range nodes {
 		if strings.Contains(a.log.String(), byToken.Token) {
 			t.Errorf("the log of %s has the token", a.Name())
@@ -225,8 +246,10 @@ func TestSigning(t *testing.T) {
 func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	const path = "/signing-clients/revoke" // a name that is also the address of a form
 	b.get("/new-signing-client").wants(t, http.StatusOK, "release 2026 (EC", "for other purposes)")
-	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity, "Select keys, or the purposes")
-	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
+	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1").
+		wants(t, http.StatusUnprocessableEntity, "Select keys, or the purposes")
+	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").
+		wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
 	before := a.State().SigningClients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
@@ -240,7 +263,8 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	}
 
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
-	b.post(path+"/edit", "slot", "code", "uses", fsm.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
+	b.post(path+"/edit", "slot", "code", "uses", fsm.UseOther, "per_minute", "2").
+		wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
 	var changed api.ChangeSigningClientResponse
 	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{fsm.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
@@ -280,7 +304,8 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 	if _, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: first.Secret[:]}); p11client.CodeOf(err) != p11client.UnknownClient {
 		t.Errorf("the earlier code: %v", err)
 	}
-	if w, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: code.Secret[:], Machine: "ca1.example"}); err != nil || len(w.Nodes) != 2 || !strings.Contains(w.Problem, "closed") {
+	if w, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: code.Secret[:], Machine: "ca1.example"}); err != nil ||
+		len(w.Nodes) != 2 || !strings.Contains(w.Problem, "closed") {
 		t.Fatalf("%+v, %v", w, err)
 	}
 

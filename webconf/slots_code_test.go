@@ -29,7 +29,8 @@ func TestNamedCode(t *testing.T) {
 	password := device.Code[4:]
 	b.get("/new-slot?module="+device.Name+"&serial="+token.Serial).wants(t, http.StatusOK, "Number of the authentication key", "Password")
 	take := func(number string) reply {
-		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name, "sync", "manual", "mode", fsm.Manual, "named-present", "key", "name-present", number, "present", password)
+		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name,
+			"sync", "manual", "mode", fsm.Manual, "named-present", "key", "name-present", number, "present", password)
 	}
 
 	if page := take("first"); !strings.Contains(page.body, `value="first"`) || strings.Contains(page.body, password) {

@@ -36,7 +36,8 @@ func TestSecurityLevel(t *testing.T) {
 	}
 
 	anna.post("/slots/hard/level", "node", "node1", "level", "high").wants(t, http.StatusUnprocessableEntity, "Choose a security level.")
-	anna.follow(anna.post("/slots/hard/level", "node", "node1", "level", "3")).wants(t, http.StatusOK, "The security level of the token on node1 has been changed.")
+	anna.follow(anna.post("/slots/hard/level", "node", "node1", "level", "3")).
+		wants(t, http.StatusOK, "The security level of the token on node1 has been changed.")
 	anna.get("/slots/hard/level").wants(t, http.StatusOK, "node1 3: HSM with FIPS 140-2 level 2")
 	if got := one.State().Slots["hard"].Seats["node1"].Level; got != 3 {
 		t.Errorf("level %d", got)

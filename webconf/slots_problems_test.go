@@ -45,8 +45,10 @@ func TestClosedSlots(t *testing.T) {
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot02", "node3", fsm.Manual, "")
 		}, []string{"bad: 2 slots are closed: Slot01 on node1 and node2; Slot02 on node3. /activate"}},
-		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "") }, []string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /activate"}},
-		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna") }, []string{"info: Slot Slot02 is closed on node2. /activate"}},
+		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "") },
+			[]string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /activate"}},
+		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna") },
+			[]string{"info: Slot Slot02 is closed on node2. /activate"}},
 		{"one of two on purpose", "2 warn", func(v *situation.Situation) {
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna")
@@ -65,7 +67,8 @@ func TestClosedSlots(t *testing.T) {
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}
-		if a := base.HeaderCountsOf(v, v.Alerts(), fsm.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
+		if a := base.HeaderCountsOf(v, v.Alerts(), fsm.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) ||
+			a.Alerts > 1 {
 			t.Errorf("%s: the header counts %d alerts", c.name, a.Alerts)
 		}
 	}
@@ -83,10 +86,12 @@ func TestReportProblems(t *testing.T) {
 		v.Seen[name] = s
 	}
 
-	late("node1", acts.Overdue{What: acts.DueKeys, Name: "CA", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM}, acts.Overdue{What: acts.DueKeys, Name: "TLS", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM},
+	late("node1", acts.Overdue{What: acts.DueKeys, Name: "CA", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM},
+		acts.Overdue{What: acts.DueKeys, Name: "TLS", Why: "CKR_DEVICE_ERROR", Cause: acts.CauseHSM},
 		acts.Overdue{What: acts.DueSlot, Name: "CA", Why: "nobody leads", Cause: acts.CauseMajority})
 	late("node2", acts.Overdue{What: acts.DueKeys, Name: "CA", Why: "key type is too long", Cause: acts.CauseCluster},
-		acts.Overdue{What: acts.DueAudit, Why: "nobody leads", Cause: acts.CauseMajority}, acts.Overdue{What: acts.DueReceipts, Why: "nobody leads", Cause: acts.CauseMajority})
+		acts.Overdue{What: acts.DueAudit, Why: "nobody leads", Cause: acts.CauseMajority},
+		acts.Overdue{What: acts.DueReceipts, Why: "nobody leads", Cause: acts.CauseMajority})
 	said, _ := saidOf(v)
 	want := []string{
 		"bad: The keys of slots CA and TLS on node1 cannot be listed: CKR_DEVICE_ERROR. /slots",

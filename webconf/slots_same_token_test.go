@@ -63,15 +63,25 @@ func TestOneToken(t *testing.T) {
 		{matrixOf(v), []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "One copy on node1 and node2"}},
 		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
 		{base.Page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
-		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
+		{conflict, []string{
+			"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. " +
+				"Once removed, it cannot be restored from a stored backup or from escrow.",
+			"<b>node2 sees the same token</b>, so the key is also removed there.",
+			"so the key is also renamed there",
+		}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
 		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
 		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by an authentication code that only node1 has"}},
 		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
-		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
+		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})},
+			[]string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
 		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},
 		{slotToken(cloud, "Slot01", nil), []string{"and its HSM copies the keys itself"}},
-		{base.Page{Name: "slotsync", Nav: "/slots", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil)},
+		{base.Page{
+			Name: "slotsync",
+			Nav:  "/slots",
+			Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil),
+		},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {
 		c.page.Permits = func(fsm.Permission, string) bool { return true }
@@ -92,7 +102,8 @@ func TestOneToken(t *testing.T) {
 		}
 	}
 
-	if said := fmt.Sprint(v.AloneProblems()); !strings.Contains(said, "the token that node1 and node2 see") || !strings.Contains(said, "Copy them to a node with another HSM") {
+	if said := fmt.Sprint(v.AloneProblems()); !strings.Contains(said, "the token that node1 and node2 see") ||
+		!strings.Contains(said, "Copy them to a node with another HSM") {
 		t.Errorf("the alert is %s", said)
 	}
 	if list := (situation.KeyFilter{Show: situation.ShowAlone, Node: "node2"}).Of(v.Coverage); len(list) != 2 {

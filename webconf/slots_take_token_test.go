@@ -74,7 +74,8 @@ func TestTakeToken(t *testing.T) {
 		t.Error("the error does not lead to the box")
 	}
 
-	b.follow(b.post("/new-slot", fields("manual", testCode)...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.", "It holds 1 key. Other nodes get these keys only if somebody releases or copies them", token.Serial)
+	b.follow(b.post("/new-slot", fields("manual", testCode)...)).wants(t, http.StatusOK,
+		"Slot legacy is ready on node1.", "It holds 1 key. Other nodes get these keys only if somebody releases or copies them", token.Serial)
 	if err := token.TryCode(t.Context(), []byte(testCode)); err != nil {
 		t.Errorf("the program that uses the token is locked out: %v", err)
 	}
@@ -111,7 +112,8 @@ func TestRemovedSlotPages(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).wants(t, http.StatusOK, "has been saved")
+	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).
+		wants(t, http.StatusOK, "has been saved")
 	const guards = "generated mode, purposes (new-ca), accounts (carl) and synchronization (approval)"
 	remove := func() {
 		t.Helper()
@@ -137,7 +139,8 @@ func TestRemovedSlotPages(t *testing.T) {
 	carl.post("/slots/ca/forget", "name", "ca").wants(t, http.StatusForbidden)
 	alice.get("/slots/ca/forget").wants(t, http.StatusOK, "Accounts: carl", "This cannot be undone")
 	alice.post("/slots/ca/forget", "name", "other").wants(t, http.StatusUnprocessableEntity, "type the label of the slot")
-	if page := alice.follow(alice.post("/slots/ca/forget", "name", "ca")); !strings.Contains(page.body, "are forgotten") || strings.Contains(page.body, "Removed slots and tokens") {
+	if page := alice.follow(alice.post("/slots/ca/forget", "name", "ca")); !strings.Contains(page.body, "are forgotten") ||
+		strings.Contains(page.body, "Removed slots and tokens") {
 		t.Errorf("after it was forgotten: %s", page.body)
 	}
 	alice.get("/slots/ca/forget").wants(t, http.StatusNotFound)
@@ -193,7 +196,8 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	}, []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, allRules}})
 
 	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.Click(chromedp.ID("remove")), chromedp.Click(chromedp.CSS(`[name="on"][value="node1"]`)),
-		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.ID("remove-confirm")), chromedp.Click(chromedp.CSS("main .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
+		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.ID("remove-confirm")),
+		chromedp.Click(chromedp.CSS("main .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {
 		t.Errorf("after the removal: %s", text)
 	}

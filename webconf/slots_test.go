@@ -33,29 +33,63 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmpages.NewHSMView(v, hsms.Overview{}, nil, false)},
 		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: nodepages.NewRestartView(v, listing.Request{})},
 		{Name: "custody", Title: "Custody", Nav: "/custody", Data: nodepages.NewCustodyView(v, listing.Request{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
+		{
+			Name:  "protection",
+			Title: "Protection",
+			Nav:   "/hsm",
+			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByFile, Where: text, Risk: text}, nodekey.SealConfig{}),
+		},
+		{
+			Name:  "protection",
+			Title: "Protection",
+			Nav:   "/hsm",
+			Form:  failed("protect", text),
+			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text}),
+		},
 	}
 
 	nodes := base.NewNodeChoice(v, "slot", func(node string) base.NodeOffer { return slotpages.OfferNewSlot(v, "Slot01", node) })
 	for _, serial := range []string{"", "0123"} {
 		for _, f := range []*base.Form{base.NewForm("slot", map[string]string{"label": "Slot01"}), failed("slot", text)} {
 			f.Values.Set("serial", serial)
-			list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.NewSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{})})
+			list = append(list, base.Page{
+				Name:  "newslot",
+				Title: "New slot",
+				Nav:   "/slots",
+				Form:  f,
+				Data:  slotpages.NewSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{}),
+			})
 		}
 	}
 
 	f := failed("slot", text) // a token with keys is taken into a slot that people guard elsewhere
-	f.Errors = append(f.Errors, base.FieldError{Field: "replace_code", Text: text}, base.FieldError{Field: "open_alone", Text: text}, base.FieldError{Field: "send_keys", Text: text})
-	list = append(list, base.Page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
-		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}}})
+	f.Errors = append(f.Errors, base.FieldError{Field: "replace_code", Text: text}, base.FieldError{Field: "open_alone", Text: text},
+		base.FieldError{Field: "send_keys", Text: text})
+	list = append(list, base.Page{
+		Name:  "newslot",
+		Title: "New slot",
+		Nav:   "/slots",
+		Form:  f,
+		Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
+			Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}},
+	})
 
 	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}
 	all := slotpages.NewSlotsView(v, listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
-		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: fsm.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}}}})
+		{
+			Slot:      text,
+			Tokens:    []slots.RemovedToken{token},
+			Partition: fsm.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}},
+		}})
 	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
-		base.Page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}}})
+		base.Page{
+			Name:  "forget",
+			Title: "Forget",
+			Nav:   "/slots",
+			Form:  failed("forget", text),
+			Data:  slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}},
+		})
 
 	elsewhere := *v
 	elsewhere.Slots = nil
@@ -67,7 +101,15 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		if i == 0 {
 			list = append(list, slotMain(&elsewhere, s.Label), slotFormPage(&elsewhere, s.Label, "mode", nil))
 			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotpages.SlotActionView)
-			data.Leavings = []slots.Leaving{{Slot: s.Label, Node: v.Node, Serial: text, Keys: 2, Apps: []string{text}, Alone: []coverage.KeyName{{Label: text}}, Delete: text}}
+			data.Leavings = []slots.Leaving{{
+				Slot:   s.Label,
+				Node:   v.Node,
+				Serial: text,
+				Keys:   2,
+				Apps:   []string{text},
+				Alone:  []coverage.KeyName{{Label: text}},
+				Delete: text,
+			}}
 			list = append(list, data.Page(nil))
 		}
 	}
@@ -109,7 +151,12 @@ func slotFormPage(v *situation.Situation, label, action string, f *base.Form) ba
 func custodyPages(v *situation.Situation) []base.Page {
 	var list []base.Page
 	for label := range v.State.Slots {
-		for _, f := range []*base.Form{base.NewForm("custody", nil), failed("custody", pagetest.Evil), failed("prepare", pagetest.Evil), failed("leave", pagetest.Evil)} {
+		for _, f := range []*base.Form{
+			base.NewForm("custody", nil),
+			failed("custody", pagetest.Evil),
+			failed("prepare", pagetest.Evil),
+			failed("leave", pagetest.Evil),
+		} {
 			data, err := slotpages.NewCustodiansView(v, label, f)
 			if err != nil {
 				panic(err)
@@ -172,11 +219,14 @@ func TestSlotStates(t *testing.T) {
 		selects     string
 	}{
 		{healthy, slotList(healthy), []string{"Active on all nodes", "Change mode"}, []string{"Activate slot"}, ""},
-		{mixed, slotList(mixed), []string{"Active on node1 ", "Active until restart on node5", "Closed on node2", "Unknown on node3", "No token on node4", "Modes differ", "Activate slot"}, []string{"Active on all"}, ""},
+		{mixed, slotList(mixed), []string{
+			"Active on node1 ", "Active until restart on node5", "Closed on node2", "Unknown on node3", "No token on node4", "Modes differ", "Activate slot",
+		}, []string{"Active on all"}, ""},
 		{large, slotList(large), []string{"Active on 99 nodes", "Not working on node99"}, nil, ""},
 		{large, slotMain(large, "Slot01"), []string{"Not working", "1 to 20 of 100"}, nil, ""},
 		{mixed, slotMain(mixed, "Slot01"), []string{"The node is offline", "Repair : token on node5", "Create here : on node4", "activated without people"}, nil, ""},
-		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "Plan a restart of ejbca on node2", "only needed if another program"}, nil, "node1 node2 node3 node5"},
+		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "Plan a restart of ejbca on node2", "only needed if another program"}, nil,
+			"node1 node2 node3 node5"},
 		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first",
 			"with the current code. web would be left without an authentication code"}, nil, "node1 node2 node3"},
 		{mixed, slotFormPage(mixed, "Slot01", "activate", nil), nil, nil, "node2"},

@@ -24,26 +24,68 @@ import (
 
 func packagePages(v *situation.Situation, text string) []base.Page {
 	here := keypages.NewSyncView(v, []coverage.Staged{
-		{SHA256: fmt.Sprintf("%064x", 1), Size: 1 << 20, Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}, Kept: v.Now},
-		{SHA256: fmt.Sprintf("%064x", 99), Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 99), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}},
+		{
+			SHA256: fmt.Sprintf("%064x", 1),
+			Size:   1 << 20,
+			Header: syncpkg.Header{
+				ID:        fmt.Sprintf("%032x", 1),
+				Slot:      text,
+				Source:    "node2",
+				Receivers: []string{"node1"},
+				Keys:      3,
+				Created:   v.Now,
+				Expires:   v.Now.Add(time.Hour),
+			},
+			Kept: v.Now,
+		},
+		{
+			SHA256: fmt.Sprintf("%064x", 99),
+			Header: syncpkg.Header{
+				ID:        fmt.Sprintf("%032x", 99),
+				Slot:      text,
+				Source:    "node2",
+				Receivers: []string{"node1"},
+				Keys:      3,
+				Created:   v.Now,
+				Expires:   v.Now.Add(time.Hour),
+			},
+		},
 	}, listing.Request{}, false)
-	plans := []*coverage.Plan{nil, {Slot: text}, {Slot: text, Receivers: []coverage.Receiver{{Node: "node2", Lacks: 2}, {Node: "node3", Lacks: 1, Problem: text}, {Node: "node4"}},
-		Keys: []coverage.PlannedKey{{Key: coverage.KeyName{Label: text, Type: "RSA 2048", ID: "01"}, For: []string{"node2"}}, {Key: coverage.KeyName{ID: "02", Type: "AES"}, For: []string{"node2", "node3"}, Problem: text}}}}
+	plans := []*coverage.Plan{
+		nil,
+		{Slot: text},
+		{Slot: text, Receivers: []coverage.Receiver{{Node: "node2", Lacks: 2}, {Node: "node3", Lacks: 1, Problem: text}, {Node: "node4"}},
+			Keys: []coverage.PlannedKey{
+				{Key: coverage.KeyName{Label: text, Type: "RSA 2048", ID: "01"}, For: []string{"node2"}},
+				{Key: coverage.KeyName{ID: "02", Type: "AES"}, For: []string{"node2", "node3"}, Problem: text},
+			}},
+	}
 	many := coverage.Plan{Slot: text, Receivers: []coverage.Receiver{{Node: "node2", Lacks: 4812}}}
 	for i := range 4812 {
-		many.Keys = append(many.Keys, coverage.PlannedKey{Key: coverage.KeyName{Label: fmt.Sprintf("tls-%04d", i), Type: "EC P-256", ID: fmt.Sprintf("%08x", i), Fingerprint: fmt.Sprintf("%064x", i)}, For: []string{"node2"}})
+		many.Keys = append(many.Keys, coverage.PlannedKey{
+			Key: coverage.KeyName{Label: fmt.Sprintf("tls-%04d", i), Type: "EC P-256", ID: fmt.Sprintf("%08x", i), Fingerprint: fmt.Sprintf("%064x", i)},
+			For: []string{"node2"},
+		})
 	}
 
 	plans = append(plans, plans[2], &many)
 	offered := here
-	offered.Offers = []situation.SlotCopies{{Slot: text, Offer: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}}, {Slot: "b", Offer: situation.Offer{From: "node2", To: []string{"a", "b", "c", "d", "e"}, Keys: 9}}}
-	list := []base.Page{keypages.SyncPageOf(offered, nil), keypages.SyncPageOf(here, failed("upload", text)), keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil),
-		keypages.NewPackagePage(keypages.NewPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil)}
+	offered.Offers = []situation.SlotCopies{
+		{Slot: text, Offer: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}},
+		{Slot: "b", Offer: situation.Offer{From: "node2", To: []string{"a", "b", "c", "d", "e"}, Keys: 9}},
+	}
+	list := []base.Page{
+		keypages.SyncPageOf(offered, nil),
+		keypages.SyncPageOf(here, failed("upload", text)),
+		keypages.SyncPageOf(keypages.NewSyncView(v, nil, listing.Request{}, true), nil),
+		keypages.NewPackagePage(keypages.NewPackageForm{Slot: text, Problem: text, Elsewhere: []string{"node2"}}, nil),
+	}
 
 	for i, plan := range plans[1:] {
 		s := keypages.NewPackageForm{Slot: text, Auto: i == 0, Later: []*coverage.Plan{nil, plan, nil, &many}[i]}
 		s.SetPlan(*plan, []string{"", "no such key", "", ""}[i])
-		list = append(list, keypages.NewPackagePage(s, nil), keypages.NewPackagePage(s, failed("make", text)), keypages.NewPackagePage(s, failed("certificates", text)))
+		list = append(list, keypages.NewPackagePage(s, nil), keypages.NewPackagePage(s, failed("make", text)),
+			keypages.NewPackagePage(s, failed("certificates", text)))
 	}
 
 	rows := coverage.Packages(v.State, nil, v.Node, v.Now, coverage.PackageFilter{})
@@ -58,17 +100,39 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 	list = append(list, keypages.PackagesPageOf(v, coverage.PackageFilter{}, keypages.PackageList(listing.Request{}, rows)),
 		keypages.PackagesPageOf(v, coverage.PackageFilter{Slot: text, State: coverage.PackageExpired}, keypages.PackageList(listing.Request{}, nil)))
 	for _, row := range here.Packages.Rows[:min(3, len(here.Packages.Rows))] {
-		p := keypages.PackageView{Node: v.Node, Row: row, Untold: "/sync/receipts/a/b", KeyID: "kid", FileName: text, Inspection: &keysync.Inspection{Problem: text}, Problem: text}
+		p := keypages.PackageView{
+			Node:       v.Node,
+			Row:        row,
+			Untold:     "/sync/receipts/a/b",
+			KeyID:      "kid",
+			FileName:   text,
+			Inspection: &keysync.Inspection{Problem: text},
+			Problem:    text,
+		}
 		for _, r := range row.On {
 			r.Unkept = text
-			p.Receipts = append(p.Receipts, keypages.VerifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2}, keypages.VerifiedReceipt{PackageOn: r, Problem: text})
+			p.Receipts = append(p.Receipts, keypages.VerifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2},
+				keypages.VerifiedReceipt{PackageOn: r, Problem: text})
 		}
 
 		closed := p
 		closed.Inspection = &keysync.Inspection{Verified: true}
 		closed.SlotClosed = true
-		closed.Preview = &keysync.Preview{Keys: []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionImport, Usage: text}, {Action: keysync.ActionSkip}, {Action: keysync.ActionConflict, Why: text}, {Action: keysync.ActionRefuse, Why: text}},
-			New: 1, There: 1, Conflict: 1, Refused: 1, Problem: text, Clock: text, Apps: []string{text, "b"}}
+		closed.Preview = &keysync.Preview{
+			Keys: []keysync.PreviewKey{
+				{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionImport, Usage: text},
+				{Action: keysync.ActionSkip},
+				{Action: keysync.ActionConflict, Why: text},
+				{Action: keysync.ActionRefuse, Why: text},
+			},
+			New:      1,
+			There:    1,
+			Conflict: 1,
+			Refused:  1,
+			Problem:  text,
+			Clock:    text,
+			Apps:     []string{text, "b"},
+		}
 		open := closed
 		again := closed
 		preview := *closed.Preview
@@ -97,7 +161,8 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 	brought := keypages.NewReceiptView(r, text)
 	brought.Brought = "account/" + text
 	brought.Unkept = text
-	return append(list, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: keypages.NewReceiptView(r, text)}, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
+	return append(list, base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: keypages.NewReceiptView(r, text)},
+		base.Page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
 }
 
 var (
@@ -167,7 +232,8 @@ func TestCarryWithOneLogin(t *testing.T) {
 		t.Errorf("not all nodes are selected for a backup: %s", page)
 	}
 
-	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups", "on", "node2", "on", "node3")).wants(t, http.StatusOK, "-node2-", "-node3-", "1 key of slot CA")
+	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups", "on", "node2", "on", "node3")).
+		wants(t, http.StatusOK, "-node2-", "-node3-", "1 key of slot CA")
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
 

@@ -22,7 +22,8 @@ func newReader(t *testing.T) (*Reader, *hsmtest.Faulty) {
 		t.Setenv(name, value)
 	}
 
-	if out, err := exec.CommandContext(t.Context(), hsmtest.Tool(t, "softhsm2-util"), "--init-token", "--free", "--label", "anna", "--so-pin", "12345678", "--pin", pin).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), hsmtest.Tool(t, "softhsm2-util"),
+		"--init-token", "--free", "--label", "anna", "--so-pin", "12345678", "--pin", pin).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 

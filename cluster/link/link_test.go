@@ -487,7 +487,12 @@ func TestGenerations(t *testing.T) {
 	if got, err := linktest.Get(node1.Client(), "https://node2/"); err != nil || got != `peer "node1"` {
 		t.Errorf("together again: %q, %v", got, err)
 	}
-	if err := node2.checkPeer(peer{node: "node1", identity: f.Identity("node1").Cert, expires: time.Now().Add(time.Hour), generation: "g2"}); !errors.Is(err, ErrApart) {
+	if err := node2.checkPeer(peer{
+		node:       "node1",
+		identity:   f.Identity("node1").Cert,
+		expires:    time.Now().Add(time.Hour),
+		generation: "g2",
+	}); !errors.Is(err, ErrApart) {
 		t.Errorf("an open connection: %v", err)
 	}
 }

@@ -27,7 +27,8 @@ func offlineCredential(t *testing.T) string {
 
 	node.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
-	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Leaf.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Leaf.Raw}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	content, failure := json.Marshal(map[string]any{"replicas": true, "secret": []byte("secret"), "certificate": string(text),
 		"nodes": []p11client.Node{{Name: "node1", Address: node.Addr().String()}}})
 	path := filepath.Join(t.TempDir(), "credential.json")

@@ -115,7 +115,8 @@ func (th *thief) opens(slot string, n *cardNode) bool {
 		for i := range code {
 			code[i] = acts.CodeAlphabet[code[i]&31]
 		}
-		cmd := exec.Command(hsmtest.Tool(th.t, "pkcs11-tool"), "--module", soft.Path, "--token-label", slot, "--login", "--pin", "env:PIN", "--list-objects", "--type", "privkey")
+		cmd := exec.Command(hsmtest.Tool(th.t, "pkcs11-tool"), "--module", soft.Path, "--token-label", slot,
+			"--login", "--pin", "env:PIN", "--list-objects", "--type", "privkey")
 		cmd.Env = append(os.Environ(), "SOFTHSM2_CONF="+soft.Env["SOFTHSM2_CONF"], "PIN="+string(code))
 		out, err := cmd.CombinedOutput()
 		if err == nil {

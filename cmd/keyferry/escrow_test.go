@@ -50,7 +50,11 @@ func (a *approver) login(name, password string) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	a.client = &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	a.client = &http.Client{
+		Jar:       jar,
+		Timeout:   time.Minute,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
+	}
 	a.send("/login", url.Values{"name": {name}, "password": {password}})
 }
 
@@ -115,7 +119,8 @@ func TestOperatorRecoversKey(t *testing.T) {
 	}
 
 	n.must("", "escrow", "remove", "tls")
-	if out, err := n.keyferry("", "keys", "destroy", "vault", "escrow-2026", "--confirm", "escrow-2026"); err == nil || !strings.Contains(err.Error(), "1 key in escrow needs") {
+	if out, err := n.keyferry("", "keys", "destroy", "vault", "escrow-2026", "--confirm", "escrow-2026"); err == nil ||
+		!strings.Contains(err.Error(), "1 key in escrow needs") {
 		t.Errorf("the master escrow key is destroyed: %v\n%s", err, out)
 	}
 	n.must("", "keys", "destroy", "pki", "root-2026", "--confirm", "root-2026")

@@ -54,7 +54,8 @@ func TestCommandsForPIVSlots(t *testing.T) {
 	}
 
 	var s issuing.Status
-	if err := json.Unmarshal([]byte(n.must(key, "keys", "write-certificate", "yubikey", "01", "-o", "json")), &s); err != nil || s.NotOnToken || len(s.Chain) != 1 {
+	if err := json.Unmarshal([]byte(n.must(key, "keys", "write-certificate", "yubikey", "01", "-o", "json")), &s); err != nil ||
+		s.NotOnToken || len(s.Chain) != 1 {
 		t.Errorf("%+v, %v", s, err)
 	}
 

@@ -66,7 +66,8 @@ func TestCertifyCommands(t *testing.T) {
 	n.refuses(key+" contains a private key", "", "keys", "import-certificate", "IssuingCA", "issuing", key)
 
 	const renew = "keys certify IssuingCA issuing --replace"
-	run(renew+" --unit= --permit= --crl-url= --dry-run", "Subject CN=Issuing (before: CN=Issuing,OU=PKI)", "Name constraints none (before: permitted DNS:example.com)",
+	run(renew+" --unit= --permit= --crl-url= --dry-run",
+		"Subject CN=Issuing (before: CN=Issuing,OU=PKI)", "Name constraints none (before: permitted DNS:example.com)",
 		"CRL addresses none (before: ldap:///CN=Root,DC=example)", "Warning The subject changes")
 	run(renew, "Subject CN=Issuing,OU=PKI", "Issuer CN=Root")
 	run("keys create IssuingCA www")

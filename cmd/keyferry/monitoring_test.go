@@ -61,7 +61,8 @@ func sharedCertificate(t *testing.T, dir string) (certificate, key string) {
 	t.Helper()
 	certificate = filepath.Join(dir, "sign.crt")
 	key = filepath.Join(dir, "sign.key")
-	out, err := exec.Command(hsmtest.Tool(t, "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj", "/CN="+sharedName,
+	out, err := exec.Command(hsmtest.Tool(t, "openssl"),
+		"req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj", "/CN="+sharedName,
 		"-addext", "subjectAltName=DNS:"+sharedName, "-addext", "basicConstraints=critical,CA:FALSE", "-out", certificate, "-keyout", key).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -129,12 +130,15 @@ func TestMonitoringGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startCommand(t, hsmtest.Tool(t, "prometheus"), "--web.listen-address", local(0), "--storage.tsdb.path", t.TempDir(), "--config.file", privateFile(t, dir, "prometheus.yml",
-		"global: {scrape_interval: 2s, evaluation_interval: 1s}\n"+monitoringExample(t, "yaml", "/etc/prometheus/prometheus-alerts.yaml", rules, "/etc/prometheus/keyferry.token", token,
-			"/etc/prometheus/keyferry-owner.pem", owner, "node1.pki.example:9464", metrics, "node2.pki.example:9464", down2, "node3.pki.example:9464", down3)))
+	startCommand(t, hsmtest.Tool(t, "prometheus"), "--web.listen-address", local(0), "--storage.tsdb.path", t.TempDir(),
+		"--config.file", privateFile(t, dir, "prometheus.yml",
+			"global: {scrape_interval: 2s, evaluation_interval: 1s}\n"+
+				monitoringExample(t, "yaml", "/etc/prometheus/prometheus-alerts.yaml", rules, "/etc/prometheus/keyferry.token", token,
+					"/etc/prometheus/keyferry-owner.pem", owner, "node1.pki.example:9464", metrics, "node2.pki.example:9464", down2, "node3.pki.example:9464", down3)))
 
 	t.Run("nginx", func(t *testing.T) {
-		site := monitoringExample(t, "nginx", "node1.pki.example:443", down2, "node2.pki.example:443", down3, "node3.pki.example:443", console, "listen 443", "listen "+local(1),
+		site := monitoringExample(t, "nginx", "node1.pki.example:443", down2, "node2.pki.example:443", down3,
+			"node3.pki.example:443", console, "listen 443", "listen "+local(1),
 			"/etc/nginx/sign.crt", certificate, "/etc/nginx/sign.key", key, "/etc/nginx/company-root.pem", certificate)
 		conf := "daemon off; master_process off; pid nginx.pid; events {}\nhttp { access_log off;\n"
 		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
@@ -147,8 +151,9 @@ func TestMonitoringGuide(t *testing.T) {
 	})
 
 	t.Run("HAProxy", func(t *testing.T) {
-		startCommand(t, hsmtest.Tool(t, "haproxy"), "-db", "-f", privateFile(t, dir, "haproxy.cfg", "global\n    maxconn 20\n"+monitoringExample(t, "haproxy", "bind :443", "bind "+local(2), "inter 2s", "inter 500ms",
-			"/etc/haproxy/keyferry-owner.pem", owner, "node1.pki.example:443", console, "node2.pki.example:443", down2, "node3.pki.example:443", down3)))
+		startCommand(t, hsmtest.Tool(t, "haproxy"), "-db", "-f",
+			privateFile(t, dir, "haproxy.cfg", "global\n    maxconn 20\n"+monitoringExample(t, "haproxy", "bind :443", "bind "+local(2), "inter 2s", "inter 500ms",
+				"/etc/haproxy/keyferry-owner.pem", owner, "node1.pki.example:443", console, "node2.pki.example:443", down2, "node3.pki.example:443", down3)))
 		n := *n
 		n.t = t
 		url := "https://" + local(2) + "/health/live"

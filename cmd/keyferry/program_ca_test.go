@@ -60,7 +60,8 @@ func caProgram(t *testing.T, d *testDemo) {
 		}
 	}
 
-	openssl("req", "-config", "ca.cnf", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=www.example.org", "-keyout", "tls.key", "-out", "tls.csr")
+	openssl("req", "-config", "ca.cnf", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+		"-subj", "/CN=www.example.org", "-keyout", "tls.key", "-out", "tls.csr")
 	openssl("ca", "-config", "ca.cnf", "-batch", "-engine", "pkcs11", "-keyform", "engine",
 		"-keyfile", "pkcs11:token="+slot.Label+";object=openssl-ca;type=private?pin-source=file:code", "-cert", "ca.pem", "-in", "tls.csr", "-out", "tls.pem")
 	openssl("verify", "-x509_strict", "-CAfile", "ca.pem", "tls.pem")

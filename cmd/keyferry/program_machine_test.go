@@ -133,7 +133,8 @@ func (m *machine) signWithOpenSSL(t *testing.T) {
 		return "pkcs11:object=mail;type=" + class + "?pin-source=file:" + m.file("pin")
 	}
 	m.run(t, "openssl", "pkey", "-engine", "pkcs11", "-inform", "engine", "-pubin", "-in", engine("public"), "-pubout", "-out", "mail.pem")
-	m.run(t, "openssl", "dgst", "-engine", "pkcs11", "-keyform", "engine", "-sign", engine("private"), "-sigopt", "rsa_padding_mode:pss", "-out", "signature", "message")
+	m.run(t, "openssl", "dgst", "-engine", "pkcs11", "-keyform", "engine", "-sign", engine("private"),
+		"-sigopt", "rsa_padding_mode:pss", "-out", "signature", "message")
 	m.run(t, "env", "-u", "OPENSSL_CONF", "openssl", "dgst", "-verify", "mail.pem", "-sigopt", "rsa_padding_mode:pss", "-signature", "signature", "message")
 }
 

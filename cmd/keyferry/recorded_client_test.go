@@ -131,7 +131,8 @@ func (s *scenario) route(method, target string) (best string) {
 	path, _, _ := strings.Cut(target, "?")
 	for _, route := range s.routes {
 		pattern, ok := strings.CutPrefix(route, method+" ")
-		if ok && slices.EqualFunc(strings.Split(pattern, "/"), strings.Split(path, "/"), func(p, segment string) bool { return p == segment || strings.HasPrefix(p, ":") }) &&
+		if ok && slices.EqualFunc(strings.Split(pattern, "/"), strings.Split(path, "/"),
+			func(p, segment string) bool { return p == segment || strings.HasPrefix(p, ":") }) &&
 			(best == "" || strings.Count(pattern, ":") < strings.Count(best, ":")) {
 			best = pattern
 		}

@@ -145,8 +145,10 @@ func (s *scenario) foundCluster() (node1, node2 *scenarioNode) {
 	node1.until("/status", "nodes.1.clock.past_limit", "false")
 	node1.ok("two nodes", "GET /status", "")
 	node1.ok("compare the nodes", "GET /cluster/agreement", "")
-	for _, list := range []string{"/slots", "/coverage", "/custody", "/custodians", "/custodians/needs", "/keys/destroyed", "/sync/waiting", "/sync/packages", "/approvals",
-		"/policies", "/people", "/jobs", "/applications", "/signing-clients", "/cluster/stolen", "/escrow", "/backups", "/backups/files"} {
+	for _, list := range []string{
+		"/slots", "/coverage", "/custody", "/custodians", "/custodians/needs", "/keys/destroyed", "/sync/waiting", "/sync/packages", "/approvals",
+		"/policies", "/people", "/jobs", "/applications", "/signing-clients", "/cluster/stolen", "/escrow", "/backups", "/backups/files",
+	} {
 		node1.ok("new cluster", "GET "+list, "")
 	}
 	return node1, node2
@@ -216,7 +218,8 @@ func (s *scenario) slotSteps(node1, node2 *scenarioNode) {
 	node1.until("/status", "quorum", "true")
 	node1.ok("open after a restart", "POST /slots/payments/activate", `{"code":%q}`, code)
 	node1.fails("not confirmed", "POST /slots", `{"label":"archive","mode":"generated","serial":%q,"code":%q}`, serial, code)
-	node1.ok("existing token", "POST /slots", `{"label":"archive","mode":"generated","serial":%q,"code":%q,"replace_code":true,"open_alone":true,"send_keys":true}`, serial, code)
+	node1.ok("existing token", "POST /slots",
+		`{"label":"archive","mode":"generated","serial":%q,"code":%q,"replace_code":true,"open_alone":true,"send_keys":true}`, serial, code)
 	node1.ok("to manual", "POST /slots/archive/mode", `{"mode":"manual","new":%q}`, code)
 	node2.until("/slots", "slots.0.seats.node1.mode", "manual")
 	node2.fails("opens alone", "POST /slots", `{"label":"archive","mode":"generated"}`)
@@ -364,7 +367,8 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 	node1.untilKey("zone", "node2", "missing")
 	version := node1.ok("read the policy", "GET /slots/payments/sync", "").get("version")
 	node1.ok("dry run", policy, `{"mode":"automatic","dry_run":true}`)
-	node1.ok("after release", policy, `{"mode":"approval","nodes":["node1","node2"],"types":["EC"],"most":50,"seal":false,"ready":2,"data":false,"version":%s}`, version)
+	node1.ok("after release", policy, `{"mode":"approval","nodes":["node1","node2"],"types":["EC"],"most":50,"seal":false,"ready":2,"data":false,"version":%s}`,
+		version)
 	node1.fails("old version", policy, `{"mode":"manual","version":%s}`, version)
 	node1.until("/sync/waiting", "0.releases.1", ".+")
 	node1.ok("two releases", "GET /sync/waiting?slot=payments", "")
@@ -417,7 +421,8 @@ func (s *scenario) applicationSteps(n *scenarioNode) {
 }
 
 func (s *scenario) signingSteps(n *scenarioNode) {
-	token := n.ok("with a token", "POST /signing-clients", `{"name":"release","slot":"payments","keys":["web-server"],"uses":["other"],"days":30,"per_minute":60}`).get("access_token")
+	token := n.ok("with a token", "POST /signing-clients",
+		`{"name":"release","slot":"payments","keys":["web-server"],"uses":["other"],"days":30,"per_minute":60}`).get("access_token")
 	n.ok("with a certificate", "POST /signing-clients", `{"name":"build","slot":"payments","certificate":%q}`, base64Of(clientCertificate("build")))
 	n.ok("two clients", "GET /signing-clients", "")
 	digest := sha256.Sum256([]byte("release 1.0"))
@@ -437,7 +442,8 @@ var scenarioPeople = []string{"anna", "berta"}
 
 // addPerson creates an account, logs in to the console, and replaces the temporary password.
 func (n *scenarioNode) addPerson(name, roles string) *approver {
-	p := demoPerson{name, n.ok("add "+name, "POST /people", `{"name":%q,"full_name":"%s Example","roles":%s}`, name, strings.ToUpper(name[:1])+name[1:], roles).get("temporary_password")}
+	p := demoPerson{name, n.ok("add "+name, "POST /people", `{"name":%q,"full_name":"%s Example","roles":%s}`, name, strings.ToUpper(name[:1])+name[1:], roles).
+		get("temporary_password")}
 	browser := &approver{t: n.t, webconf: n.consoleURL()}
 	browser.login(name, p.password)
 	browser.send("/account/password", url.Values{"old": {p.password}, "new": {p.own()}, "again": {p.own()}})

@@ -126,7 +126,8 @@ func (n *companyNode) ownerIsTrusted() {
 	}
 	n.equal(joining, own)
 	n.metrics(n.path(owner), metricsToken, "keyferry_console_certificate_expiry_timestamp_seconds "+fmt.Sprint(float64(n.leaf("first").NotAfter.Unix())))
-	n.contains(n.shell(fmt.Sprintf("curl -sS --noproxy '*' --cacert %s --connect-to node1::127.0.0.1:%d https://node1/api/v1/sign/keys/k", owner, n.console)), `"error"`)
+	n.contains(n.shell(fmt.Sprintf("curl -sS --noproxy '*' --cacert %s --connect-to node1::127.0.0.1:%d https://node1/api/v1/sign/keys/k", owner, n.console)),
+		`"error"`)
 }
 
 func (n *companyNode) renewal() {

@@ -79,7 +79,8 @@ func (u *upgrade) administrator() *visitor {
 	jar, err := cookiejar.New(nil)
 	u.done(err)
 	v := &visitor{u.t, n.Config.WebConf.URL, &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}}
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}}
 	first, err := api.CreateFirstCode.Call(u.t.Context(), api.NewSocketClient(n.Config.Socket), api.None{})
 	u.done(err)
 	v.post(http.StatusSeeOther, "/setup", "code", first.Code, "name", "alice", "password", password, "again", password)

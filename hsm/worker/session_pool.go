@@ -22,8 +22,8 @@ const (
 	refusalTries = 20
 )
 
-// A sessionPool holds the reusable sessions of a token. Whoever has one of them waits for no lock of the worker, so it is safe to
-// wait for a session under any lock.
+// A sessionPool holds the reusable sessions of a token. A caller that holds one of them waits for no lock of the worker, so it is
+// safe to wait for a session under any lock.
 type sessionPool struct {
 	maxIdle int // the most idle sessions that stay open
 	limit   int // the most sessions of the pool; 0 for no limit

@@ -22,8 +22,13 @@ func TestMetricsToken(t *testing.T) {
 		token, shown string
 		status       int
 	}{
-		{"", "Bearer ", http.StatusUnauthorized}, {"short", "Bearer short", http.StatusUnauthorized}, {metricsToken, "", http.StatusUnauthorized}, {metricsToken, metricsToken, http.StatusUnauthorized},
-		{metricsToken, "Bearer " + metricsToken + "x", http.StatusUnauthorized}, {metricsToken, "Bearer " + metricsToken, http.StatusOK}, {metricsToken + " 2", "Bearer " + metricsToken, http.StatusUnauthorized},
+		{"", "Bearer ", http.StatusUnauthorized},
+		{"short", "Bearer short", http.StatusUnauthorized},
+		{metricsToken, "", http.StatusUnauthorized},
+		{metricsToken, metricsToken, http.StatusUnauthorized},
+		{metricsToken, "Bearer " + metricsToken + "x", http.StatusUnauthorized},
+		{metricsToken, "Bearer " + metricsToken, http.StatusOK},
+		{metricsToken + " 2", "Bearer " + metricsToken, http.StatusUnauthorized},
 	} {
 		if step.token != "" {
 			if err := os.WriteFile(file, []byte(step.token+"\n"), 0o600); err != nil {

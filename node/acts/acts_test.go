@@ -171,7 +171,8 @@ func TestActOnSlowNode(t *testing.T) {
 	slow := *h
 	slow.Cluster = nodetest.Late(h.Cluster)
 	done := false
-	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, func() error { done = true; return nil })
+	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"},
+		func() error { done = true; return nil })
 	if err != nil || !done || len(h.State().Acts) != 0 {
 		t.Errorf("done: %v, %v; still open: %v", done, err, h.State().Acts)
 	}

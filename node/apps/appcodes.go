@@ -82,7 +82,7 @@ func (a *Apps) deliver(ctx context.Context) {
 
 		for _, label := range app.Slots {
 			path := a.codes.Path(name, label)
-			// The slot is about to open by itself, as after a start of the daemon, so its file stays.
+			// The slot is about to open automatically, as after a start of the daemon, so its file stays.
 			if a.slots.Comes(label) {
 				keep[path] = true
 			}

@@ -82,7 +82,8 @@ func TestHold(t *testing.T) {
 		if r.hasTurns("node1") && s.Protocol() < protocolTurns {
 			t.Errorf("%s: it asks an older node for a turn", name)
 		}
-		if first, third := r.staggered("node1", now), r.staggered("node3", now); len(s.Instances(r.app)) == 3 && (!first.After(now) || third.Sub(first) != 2*stagger) {
+		if first, third := r.staggered("node1", now), r.staggered("node3", now); len(s.Instances(r.app)) == 3 &&
+			(!first.After(now) || third.Sub(first) != 2*stagger) {
 			t.Errorf("%s: without turns, node1 begins at %v and node3 at %v", name, first, third)
 		}
 	}

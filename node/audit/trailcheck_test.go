@@ -75,7 +75,12 @@ func TestTrailDue(t *testing.T) {
 
 		young := NewTrail(trail.h, nil, nil)
 		now := time.Now()
-		for age, want := range map[time.Duration]time.Duration{0: signFirst, 7 * time.Second: 7 * time.Second, 4 * time.Minute: 4 * time.Minute, time.Hour: signEvery} {
+		for age, want := range map[time.Duration]time.Duration{
+			0:               signFirst,
+			7 * time.Second: 7 * time.Second,
+			4 * time.Minute: 4 * time.Minute,
+			time.Hour:       signEvery,
+		} {
 			young.waiting = time.Time{}
 			if due, some := young.due(&fsm.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
 				t.Errorf("a trail that is %v old is signed after %v, %v", age, due.Sub(now), some)

@@ -30,7 +30,9 @@ func TestMinIO(t *testing.T) {
 	password := rand.Text()
 	check(t, ln.Close())
 	server := exec.CommandContext(t.Context(), program, "server", "--quiet", "--address", address, t.TempDir())
-	server.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=" + password, "MINIO_SITE_REGION=" + region, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
+	server.Env = []string{
+		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=" + password, "MINIO_SITE_REGION=" + region, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
+	}
 	server.Stderr = t.Output()
 	check(t, server.Start())
 	t.Cleanup(func() { server.Wait() })
@@ -49,12 +51,14 @@ func TestMinIO(t *testing.T) {
 	// target has temporary credentials with these permissions, in a profile between two others.
 	target := func(path string, actions ...string) Target {
 		session, err := credentials.NewSTSAssumeRole("http://"+address, credentials.STSAssumeRoleOptions{AccessKey: "admin", SecretKey: password, Location: region,
-			Policy: `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["` + strings.Join(actions, `", "`) + `"], "Resource": ["arn:aws:s3:::*"]}]}`})
+			Policy: `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["` + strings.Join(actions, `", "`) +
+				`"], "Resource": ["arn:aws:s3:::*"]}]}`})
 		check(t, err)
 		v, err := session.GetWithContext(nil)
 		check(t, err)
 		return Target{S3: "http://" + address + path, Region: region, Profile: "backups", CredentialsFile: secret(t, fmt.Sprintf(
-			"[default]\naws_access_key_id = unknown\naws_secret_access_key = wrong-secret\n[backups]\naws_access_key_id = %s\naws_secret_access_key = %s\naws_session_token = %s\n"+
+			"[default]\naws_access_key_id = unknown\naws_secret_access_key = wrong-secret\n[backups]\naws_access_key_id = %s\n"+
+				"aws_secret_access_key = %s\naws_session_token = %s\n"+
 				"[mistyped]\naws_access_key_id = admin\naws_secret_access_key = wrong-secret\n", v.AccessKeyID, v.SecretAccessKey, v.SessionToken))}
 	}
 

@@ -68,7 +68,8 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 	check(t, os.Mkdir(dir, 0o700))
 	for name, text := range map[string]string{
 		"host": hostFile, "authorized": string(ssh.MarshalAuthorizedKey(client.PublicKey())),
-		"config": fmt.Sprintf("HostKey %s/host\nAuthorizedKeysFile %[1]s/authorized\nStrictModes no\nUsePAM no\nAuthenticationMethods publickey\nDisableForwarding yes\n"+
+		"config": fmt.Sprintf("HostKey %s/host\nAuthorizedKeysFile %[1]s/authorized\nStrictModes no\nUsePAM no\n"+
+			"AuthenticationMethods publickey\nDisableForwarding yes\n"+
 			"Subsystem sftp %s /usr/lib/openssh/sftp-server%s\n", home, strings.Join(env, " "), denied),
 		"passwd": fmt.Sprintf("keeper:*:%d:%d::%s:/bin/sh\n", uid, gid, home), "group": fmt.Sprintf("keeper:x:%d:\n", gid),
 	} {
@@ -122,7 +123,11 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 		}
 	})
 
-	return Target{SFTP: "sftp://keeper@" + ln.Addr().String() + "/~/backups", KeyFile: secret(t, clientFile), HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}, dir
+	return Target{
+		SFTP:    "sftp://keeper@" + ln.Addr().String() + "/~/backups",
+		KeyFile: secret(t, clientFile),
+		HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey())),
+	}, dir
 }
 
 // cutOff is a backup whose connection is lost in the middle of the upload.

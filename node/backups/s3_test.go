@@ -55,7 +55,8 @@ func TestStandInsForProviders(t *testing.T) {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			sum := md5.Sum(body)
 			return (r.Method == http.MethodDelete && refuse(w, r, 403, "AccessDenied", "Access Denied")) ||
-				(r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]) && refuse(w, r, 400, "InvalidRequest", "a checksum is required"))
+				(r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]) &&
+					refuse(w, r, 400, "InvalidRequest", "a checksum is required"))
 		}},
 		"AWS with a key that lists only its prefix": {keeps: true, answers: func(w http.ResponseWriter, r *http.Request) bool {
 			return r.Method == http.MethodHead && refuse(w, r, 403, "", "")
@@ -167,7 +168,8 @@ func TestProfiles(t *testing.T) {
 	}
 
 	s := standIn(t, func(w http.ResponseWriter, r *http.Request) bool {
-		return (r.Header.Get("X-Amz-Security-Token") != "TO/KEN==" || !strings.Contains(r.Header.Get("Authorization"), "=ID2/")) && refuse(w, r, 403, "InvalidAccessKeyId", "")
+		return (r.Header.Get("X-Amz-Security-Token") != "TO/KEN==" || !strings.Contains(r.Header.Get("Authorization"), "=ID2/")) &&
+			refuse(w, r, 403, "InvalidAccessKeyId", "")
 	})
 
 	s.CredentialsFile = secret(t, several)

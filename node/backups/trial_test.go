@@ -106,7 +106,12 @@ func TestLeftOver(t *testing.T) {
 	m := backup.Manifest{Cluster: backup.Cluster{Name: "pki"}, Node: "ca", Created: time.Now()}
 	other := m
 	other.Node = "ca-2"
-	for name, want := range map[string]bool{m.FileName() + partSuffix: true, m.FileName() + ".abcd2345" + partSuffix: true, m.FileName(): false, other.FileName() + partSuffix: false} {
+	for name, want := range map[string]bool{
+		m.FileName() + partSuffix:               true,
+		m.FileName() + ".abcd2345" + partSuffix: true,
+		m.FileName():                            false,
+		other.FileName() + partSuffix:           false,
+	} {
 		if leftOver(name, m) != want {
 			t.Errorf("%s: want %t", name, want)
 		}

@@ -20,7 +20,14 @@ func withKey(mode string, first, second fsm.Held, serials ...string) *fsm.State 
 // TestMatchByName checks everything that counts copies, with reports of current and of older nodes.
 func TestMatchByName(t *testing.T) {
 	// The fingerprint is the one that programs of protocol 2 report for these names.
-	named := fsm.Held{Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f", Class: fsm.PrivateKey, Type: "0x4A", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
+	named := fsm.Held{
+		Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f",
+		Class:       fsm.PrivateKey,
+		Type:        "0x4A",
+		ID:          "01",
+		Label:       "pq",
+		Obstacle:    ObstacleExtractable,
+	}
 	with := func(h fsm.Held, traits string) fsm.Held { h.Traits = traits; return h }
 	proved := fsm.Held{Fingerprint: "a", Class: fsm.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
 
@@ -46,7 +53,8 @@ func TestMatchByName(t *testing.T) {
 		if err != nil || !slices.Equal(ready.Nodes, c.present) || ready.Ready != (c.last == nil) {
 			t.Errorf("%s: ready: %+v, %v", name, ready, err)
 		}
-		if got := slices.Concat(list[0].LastCopies()...); !slices.Equal(got, c.last) || len(Summarize(list).Alone) != len(c.last) || len(Tally(s, list, now)[0].Alone) != len(c.last) {
+		if got := slices.Concat(list[0].LastCopies()...); !slices.Equal(got, c.last) || len(Summarize(list).Alone) != len(c.last) ||
+			len(Tally(s, list, now)[0].Alone) != len(c.last) {
 			t.Errorf("%s: last copies on %v, want %v; %+v", name, got, c.last, Summarize(list))
 		}
 

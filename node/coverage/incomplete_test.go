@@ -56,7 +56,8 @@ func TestIncomplete(t *testing.T) {
 			}
 
 			r, err := Ready(s, Wanted{Slot: "ca", Label: "new"}, seen, now)
-			if sum, tally := Summarize(list), Tally(s, list, now)[0]; err != nil || r.Ready || sum.Everywhere > 0 || sum.Incomplete != 1 || tally.Ready > 0 || tally.On["node3"][c.want] != 1 {
+			if sum, tally := Summarize(list), Tally(s, list, now)[0]; err != nil || r.Ready || sum.Everywhere > 0 ||
+				sum.Incomplete != 1 || tally.Ready > 0 || tally.On["node3"][c.want] != 1 {
 				t.Errorf("waiting gives %+v, %v; the summary is %+v, the tally %+v", r, err, sum, tally)
 			}
 		})

@@ -14,7 +14,9 @@ import (
 // the same names is no conflict.
 func TestWayOfMLDSA(t *testing.T) {
 	tested := TellMLDSA([]hsm.Ability{
-		{Name: "export and import ML-DSA-44", Only: hsm.OnlySend}, {Name: "export and import ML-DSA-65", OK: true}, {Name: "export and import ML-DSA-87", Only: hsm.OnlyReceive},
+		{Name: "export and import ML-DSA-44", Only: hsm.OnlySend},
+		{Name: "export and import ML-DSA-65", OK: true},
+		{Name: "export and import ML-DSA-87", Only: hsm.OnlyReceive},
 	})
 	for _, c := range []struct {
 		name, typ, takes, namesake string

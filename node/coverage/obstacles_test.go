@@ -11,8 +11,10 @@ import (
 // understand what they are told.
 func TestObstacles(t *testing.T) {
 	for code, before := range map[string]string{ // of d1c7674
-		"not-extractable":     "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes",
-		"no-public-key":       "its public key is not on the token, so it could not be recognized or proved elsewhere. Put its public key or its certificate beside it, with the same ID",
+		"not-extractable": "not extractable: it was made so that it can never leave this token. " +
+			"Make such keys with CKA_EXTRACTABLE=true to have them on all nodes",
+		"no-public-key": "its public key is not on the token, so it could not be recognized or proved elsewhere. " +
+			"Put its public key or its certificate beside it, with the same ID",
 		"no-mac":              "it allows no MAC, so it could not be recognized or proved elsewhere",
 		"wrap-with-trusted":   "it may be wrapped only by keys that the device's officer has marked as trusted (CKA_WRAP_WITH_TRUSTED)",
 		"always-authenticate": "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere",
@@ -33,8 +35,9 @@ func TestObstacles(t *testing.T) {
 	}
 
 	for said, want := range map[string]string{
-		`key "ca": the PKCS#11 module cannot do this: CKR_KEY_NOT_WRAPPABLE (CKR 0x69)`: "its HSM does not release it: its settings do not let this key leave (CKR_KEY_NOT_WRAPPABLE)",
-		"the PKCS#11 module refused: CKR_VENDOR_7":                                      "its HSM does not release it: the PKCS#11 module refused: CKR_VENDOR_7",
+		`key "ca": the PKCS#11 module cannot do this: CKR_KEY_NOT_WRAPPABLE (CKR 0x69)`: "its HSM does not release it: " +
+			"its settings do not let this key leave (CKR_KEY_NOT_WRAPPABLE)",
+		"the PKCS#11 module refused: CKR_VENDOR_7": "its HSM does not release it: the PKCS#11 module refused: CKR_VENDOR_7",
 	} {
 		if got := ObstacleWords("withheld: " + said); got != want {
 			t.Errorf("%s is said as %q", said, got)
@@ -48,7 +51,8 @@ func TestObstacles(t *testing.T) {
 		}
 	}
 
-	if got, want := ObstacleWords("doubt: 3 says the module"), (hsm.Doubt{Code: hsm.DoubtAsks, Detail: "says the module"}).String(); !strings.HasSuffix(got, want) {
+	if got, want := ObstacleWords("doubt: 3 says the module"),
+		(hsm.Doubt{Code: hsm.DoubtAsks, Detail: "says the module"}).String(); !strings.HasSuffix(got, want) {
 		t.Errorf("a doubt is said as %q, and not as %q", got, want)
 	}
 

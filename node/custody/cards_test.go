@@ -137,7 +137,8 @@ func TestCardsOpen(t *testing.T) {
 	wantError(t, "without the role", err, "clara")
 	w.presents("anna", spare, acts.Waits, "1 of 2")
 
-	_, err = w.Cards.HandOver(t.Context(), nodetest.Console, w.answer(w.Cards.AskHandOver(nodetest.Console, HandOver{Point: berta.PublicKey().Bytes(), Account: "dora"}))(berta))
+	_, err = w.Cards.HandOver(t.Context(), nodetest.Console,
+		w.answer(w.Cards.AskHandOver(nodetest.Console, HandOver{Point: berta.PublicKey().Bytes(), Account: "dora"}))(berta))
 	w.ok(err)
 	_, err = w.AskCard(t.Context(), person("berta"), Activation{})
 	wantError(t, "after the hand-over", err, "berta has no smart card")

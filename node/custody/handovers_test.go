@@ -27,7 +27,11 @@ func TestHandover(t *testing.T) {
 			t.Fatal(err)
 		}
 		keys[name] = key
-		return &handovers{h: &h, sealing: func() (hpke.PrivateKey, error) { return key, nil }, sealingOf: func(node string) (hpke.PublicKey, error) { return keys[node].PublicKey(), nil }}
+		return &handovers{
+			h:         &h,
+			sealing:   func() (hpke.PrivateKey, error) { return key, nil },
+			sealingOf: func(node string) (hpke.PublicKey, error) { return keys[node].PublicKey(), nil },
+		}
 	}
 
 	a := node("node1")

@@ -34,8 +34,10 @@ func TestMasterOnWeakDevice(t *testing.T) {
 	}
 
 	h := nodetest.Host(t)
-	for _, cmd := range []fsm.Command{&fsm.PutSeat{Slot: "vault", Seat: fsm.Seat{Module: "weak", Serial: info.Serial, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}},
-		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}} {
+	for _, cmd := range []fsm.Command{
+		&fsm.PutSeat{Slot: "vault", Seat: fsm.Seat{Module: "weak", Serial: info.Serial, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}},
+		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts},
+	} {
 		if _, err := h.Cluster.Apply(t.Context(), cmd, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}

@@ -16,8 +16,15 @@ func TestList(t *testing.T) {
 
 	ca := map[string]fsm.Seat{"n1": seat("n1", "11", fsm.Generated, fsm.Active), "n2": seat("n2", "21", fsm.Generated, fsm.Broken),
 		"n3": seat("n3", "31", fsm.Generated, fsm.Active), "n4": seat("n4", "41", fsm.Generated, fsm.Active)}
-	tls := map[string]fsm.Seat{"n1": seat("n1", "12", fsm.Manual, fsm.Down), "n2": seat("n2", "22", fsm.Shared, fsm.Down), "n5": seat("n5", "51", fsm.Generated, fsm.Active)}
-	s := &fsm.State{Nodes: map[string]fsm.Node{"n1": {}, "n2": {}, "n3": {}, "n4": {}, "n5": {}}, Slots: map[string]fsm.Slot{"ca": {Seats: ca}, "tls": {Seats: tls}}}
+	tls := map[string]fsm.Seat{
+		"n1": seat("n1", "12", fsm.Manual, fsm.Down),
+		"n2": seat("n2", "22", fsm.Shared, fsm.Down),
+		"n5": seat("n5", "51", fsm.Generated, fsm.Active),
+	}
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{"n1": {}, "n2": {}, "n3": {}, "n4": {}, "n5": {}},
+		Slots: map[string]fsm.Slot{"ca": {Seats: ca}, "tls": {Seats: tls}},
+	}
 	task := &Task{Label: "root", Key: "ab"}
 	used := func(serial, slot string) Token {
 		return Token{Serial: serial, Label: slot, Slot: slot, Connected: true, Task: map[bool]*Task{true: task}[slot == "ca"]}
@@ -25,8 +32,20 @@ func TestList(t *testing.T) {
 
 	told := time.Now().Add(-time.Hour)
 	reports := map[string]Report{
-		"n1": {Node: "n1", Time: told, HSMs: []HSM{{Module: "hsm", Model: "M", Up: true, Tokens: []Token{{Serial: "13", Connected: true}, used("11", "ca"), used("12", "tls"), {Serial: "10", Admin: true, Connected: true, Open: true}}},
-			{Module: "other", Problem: "no such file"}, {Module: "off", Disabled: true}}},
+		"n1": {
+			Node: "n1",
+			Time: told,
+			HSMs: []HSM{
+				{
+					Module: "hsm",
+					Model:  "M",
+					Up:     true,
+					Tokens: []Token{{Serial: "13", Connected: true}, used("11", "ca"), used("12", "tls"), {Serial: "10", Admin: true, Connected: true, Open: true}},
+				},
+				{Module: "other", Problem: "no such file"},
+				{Module: "off", Disabled: true},
+			},
+		},
 		"n2": {Node: "n2", Time: told, HSMs: []HSM{{Module: "hsm", Up: true, Tokens: []Token{used("22", "tls"), used("20", "ca")}}}}, // 20 was its token before
 		"n3": {Node: "n3", Time: told, HSMs: []HSM{{Module: "hsm", Model: "M", Up: true, Tokens: []Token{used("31", "ca")}}}},
 		"n5": {Node: "n5", Time: told, HSMs: []HSM{{Module: "hsm", Up: true, Tokens: []Token{{Serial: "51", Slot: "tls", Connected: true, Untested: true}}}}},

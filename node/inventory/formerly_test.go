@@ -18,7 +18,16 @@ import (
 func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	var before, after hsm.Objects
 	for twin, typ := range pubkey.MLDSATypes() {
-		k := hsm.Key{Ref: hsm.Ref{Handle: uint(twin)}, Class: hsm.PrivateKey, Type: hsm.NumberedMLDSA, ID: []byte{1}, Label: "ca", Extractable: true, Twin: twin, Doubt: hsm.Doubt{Code: hsm.DoubtTwins}}
+		k := hsm.Key{
+			Ref:         hsm.Ref{Handle: uint(twin)},
+			Class:       hsm.PrivateKey,
+			Type:        hsm.NumberedMLDSA,
+			ID:          []byte{1},
+			Label:       "ca",
+			Extractable: true,
+			Twin:        twin,
+			Doubt:       hsm.Doubt{Code: hsm.DoubtTwins},
+		}
 		before.Keys = append(before.Keys, k)
 		public, err := os.ReadFile("../../testdata/mldsa/" + typ + ".pub")
 		if err != nil {
@@ -42,7 +51,8 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 			t.Errorf("beside an older program, one of %d keys is listed as %+v", len(held), h)
 		}
 	}
-	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] || keyforms.ObstacleIn(k, fsm.Protocol) != "" {
+	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] ||
+		keyforms.ObstacleIn(k, fsm.Protocol) != "" {
 		t.Error("the key does not wait for the upgrade, or still does after it")
 	}
 

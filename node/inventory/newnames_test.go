@@ -13,8 +13,14 @@ func TestNewNames(t *testing.T) {
 		n    NewNames
 		says string
 	}{
-		{NewNames{}, "enter the new label"}, {NewNames{ID: "0"}, "even number"}, {NewNames{ID: "zz"}, "hexadecimal"}, {NewNames{ID: strings.Repeat("00", 256)}, "256 bytes"},
-		{NewNames{Label: strings.Repeat("x", 256)}, "256 bytes"}, {NewNames{Label: "a\nb"}, "printed"}, {NewNames{Label: "a\xff"}, "printed"}, {NewNames{Label: " a"}, "space"},
+		{NewNames{}, "enter the new label"},
+		{NewNames{ID: "0"}, "even number"},
+		{NewNames{ID: "zz"}, "hexadecimal"},
+		{NewNames{ID: strings.Repeat("00", 256)}, "256 bytes"},
+		{NewNames{Label: strings.Repeat("x", 256)}, "256 bytes"},
+		{NewNames{Label: "a\nb"}, "printed"},
+		{NewNames{Label: "a\xff"}, "printed"},
+		{NewNames{Label: " a"}, "space"},
 		{NewNames{ID: "6b657966657272793a78"}, "reserved for Keyferry"},
 	} {
 		if _, err := c.n.check(); err == nil || !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) {

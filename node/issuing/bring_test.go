@@ -73,7 +73,8 @@ func TestBring(t *testing.T) {
 		}
 	}
 
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil || !strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
+	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil ||
+		!strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
 		t.Errorf("the same key again: %v", err)
 	}
 

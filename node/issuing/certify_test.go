@@ -87,7 +87,8 @@ func TestCAWithItsCertificates(t *testing.T) {
 	var files []string
 	for name, key := range map[string]string{"root": root, "ca": ca, "server": server, "code": code, "ocsp": ocsp} {
 		s := i.status(t, key)
-		if s.Waits || s.Missing != "" || len(s.Chain) != map[string]int{"root": 1, "ca": 2, "server": 2, "code": 3, "ocsp": 3}[name] || s.SelfSigned != (name == "root") {
+		if s.Waits || s.Missing != "" || len(s.Chain) != map[string]int{"root": 1, "ca": 2, "server": 2, "code": 3, "ocsp": 3}[name] ||
+			s.SelfSigned != (name == "root") {
 			t.Fatalf("%s: %+v", name, s)
 		}
 		lint(t, s.Chain[0])
@@ -105,7 +106,8 @@ func TestCAWithItsCertificates(t *testing.T) {
 		}
 	}
 
-	if s := i.status(t, server); s.Next.Name != "xn--mnchen-3ya.example" || strings.Join(s.Next.Hosts, " ") != "xn--mnchen-3ya.example *.example.org 192.0.2.1 ::1" || s.Next.Use != ForTLS || s.Next.Days != 397 {
+	if s := i.status(t, server); s.Next.Name != "xn--mnchen-3ya.example" ||
+		strings.Join(s.Next.Hosts, " ") != "xn--mnchen-3ya.example *.example.org 192.0.2.1 ::1" || s.Next.Use != ForTLS || s.Next.Days != 397 {
 		t.Errorf("the next certificate of the server: %+v", s.Next)
 	}
 

@@ -335,7 +335,8 @@ func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string,
 			continue
 		}
 		if err := i.Escrow.Keep(ctx, act, slot, token, k, kind); err != nil && known {
-			return fmt.Errorf("the key is imported, but not in escrow: %w. It stays, because the slot already had a copy or a part of it. Add it to escrow on its page", err)
+			return fmt.Errorf("the key is imported, but not in escrow: %w. "+
+				"It stays, because the slot already had a copy or a part of it. Add it to escrow on its page", err)
 		} else if err != nil {
 			return i.undo(ctx, act.Actor, slot, token, k, err)
 		}

@@ -110,12 +110,13 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 	case asHex == "":
 		c = other
 	case otherKnown || (long && !known):
-		return Issued{}, invalid("the serial number %s can be read in two ways: as hexadecimal it is %s, and as decimal it is %s. Give the one that you mean, with 0x",
-			given, c.reading(known), other.reading(otherKnown))
+		return Issued{}, invalid("the serial number %s can be read in two ways: as hexadecimal it is %s, and as decimal it is %s. "+
+			"Give the one that you mean, with 0x", given, c.reading(known), other.reading(otherKnown))
 	case known:
 		v.Notes = append(v.Notes, fmt.Sprintf("The serial number %s was read as hexadecimal.", given))
 	default:
-		v.Warnings = append(v.Warnings, fmt.Sprintf("The serial number %s was read as hexadecimal. If it is decimal, revoke %s instead.", given, SerialArgument(asDecimal)))
+		v.Warnings = append(v.Warnings,
+			fmt.Sprintf("The serial number %s was read as hexadecimal. If it is decimal, revoke %s instead.", given, SerialArgument(asDecimal)))
 	}
 
 	if !known && !r.Unrecorded {

@@ -80,7 +80,8 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	}
 	b.ID = "07"
 	_, imported = i.Bring(t.Context(), nodetest.Console, "CA", b)
-	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil || !strings.Contains(imported.Error(), "not in escrow") {
+	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil ||
+		!strings.Contains(imported.Error(), "not in escrow") {
 		t.Errorf("%d certificates are left after %v; %v", len(o.Certificates), imported, err)
 	}
 }

@@ -225,7 +225,8 @@ func (g generator) sign(c certificate, k keyPair, s scheme) certificate {
 	c.algorithm = s.der()
 	args := []string{"dgst", "-" + s.name, "-sign", g.file("key", pemOf("PRIVATE KEY", k.private))}
 	if s.salt > 0 {
-		args = append(args, "-sigopt", "rsa_padding_mode:pss", "-sigopt", fmt.Sprint("rsa_pss_saltlen:", s.salt), "-sigopt", "rsa_mgf1_md:"+cmp.Or(s.mask, s.digest).name)
+		args = append(args, "-sigopt", "rsa_padding_mode:pss", "-sigopt", fmt.Sprint("rsa_pss_saltlen:", s.salt),
+			"-sigopt", "rsa_mgf1_md:"+cmp.Or(s.mask, s.digest).name)
 	}
 	c.raw = seq(c.tbs(), c.algorithm, tlv(tagBits, []byte{0}, g.openssl(append(args, g.file("tbs", c.tbs()))...)))
 	return c
@@ -295,7 +296,8 @@ func (g generator) name(level int, leaf bool) distinguished {
 	}
 
 	words := func() string {
-		return pick(g, "Example", "Example Trust Services", "Müller & Söhne", "Пример", "例え", `A, "B" + C=D; <E>\`, " padded  twice ", "#1", "line\nbreak\t", "no\u00a0break\u00a0",
+		return pick(g, "Example", "Example Trust Services", "Müller & Söhne", "Пример", "例え", `A, "B" + C=D; <E>\`,
+			" padded  twice ", "#1", "line\nbreak\t", "no\u00a0break\u00a0",
 			"*.under_score@", strings.Repeat("Very long ", 14))
 	}
 
@@ -309,7 +311,8 @@ func (g generator) name(level int, leaf bool) distinguished {
 		all = slices.Insert(all, g.IntN(len(all)+1), pick(g,
 			g.attribute(pick(g, "2.5.4.7", "2.5.4.8", "2.5.4.10", "2.5.4.11", "2.5.4.11"), words()),
 			g.attribute(pick(g, "2.5.4.3", "2.5.4.9", "2.5.4.97", "1.3.6.1.4.1.32473.7"), words()),
-			pick(g, attribute{idDC, "example", tagIA5}, attribute{idEmail, "pki@example.com", tagIA5}, attribute{"2.5.4.5", "0042", tagPrintable}, attribute{"2.5.4.6", "us", tagPrintable})))
+			pick(g, attribute{idDC, "example", tagIA5}, attribute{idEmail, "pki@example.com", tagIA5},
+				attribute{"2.5.4.5", "0042", tagPrintable}, attribute{"2.5.4.6", "us", tagPrintable})))
 	}
 
 	n := distinguished{base: g.base}
@@ -399,7 +402,8 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 
 	// Without alternative names, GnuTLS compares the common name with the constraints, also that of a CA.
 	if empty := len(inside(c.subject)) == 0; empty || (g.constrained && !g.rarely(2)) || (!ca && !g.oneIn(5)) || g.oneIn(6) {
-		names := g.subset(host("*.Web.Example.COM"), host("www.example.com"), address(10, 1, 2, 3), address(append([]byte{0xfd}, make([]byte, 15)...)...), email("Admin@example.com"))
+		names := g.subset(host("*.Web.Example.COM"), host("www.example.com"), address(10, 1, 2, 3),
+			address(append([]byte{0xfd}, make([]byte, 15)...)...), email("Admin@example.com"))
 		if g.oneIn(4) { // GnuTLS rejects them under name constraints
 			names = append(names, uri("https://id.example.com/a?b=c,d"), directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.3", "Alias").der()))))
 		}
@@ -416,19 +420,22 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 	if g.oneIn(2) {
 		statement := seq(oid("1.3.6.1.5.5.7.2.1"), text(tagIA5, "http://pki.invalid/cps"))
 		notice := seq(oid("1.3.6.1.5.5.7.2.2"), seq(seq(text(tagUTF8, "Example"), seq(number(1))), text(tagUTF8, "Nur für Tests")))
-		add("2.5.29.32", g.rarely(4), seq(g.subset(seq(oid("2.5.29.32.0")), seq(oid("2.23.140.1.2.1")), seq(oid("1.3.6.1.4.1.32473.1"), seq(g.subset(statement, notice)...)))...))
+		add("2.5.29.32", g.rarely(4), seq(g.subset(seq(oid("2.5.29.32.0")), seq(oid("2.23.140.1.2.1")),
+			seq(oid("1.3.6.1.4.1.32473.1"), seq(g.subset(statement, notice)...)))...))
 	}
 
 	point := func(names ...[]byte) []byte { return tlv(tagExplicit, tlv(tagExplicit, names...)) }
 	if g.oneIn(2) {
-		add("2.5.29.31", false, seq(g.subset(seq(point(uri("http://pki.invalid/ca.crl"))), seq(point(uri("ldap:///CN=Example CA,DC=invalid?certificateRevocationList"))),
+		add("2.5.29.31", false, seq(g.subset(seq(point(uri("http://pki.invalid/ca.crl"))),
+			seq(point(uri("ldap:///CN=Example CA,DC=invalid?certificateRevocationList"))),
 			seq(point(uri("http://pki.invalid/a.crl"), directory(c.issuer))), seq(point(uri("http://pki.invalid/b.crl")), tlv(tagImplicit|1, []byte{6, 0x40})))...))
 	}
 
 	ocsp := oid("1.3.6.1.5.5.7.48.1")
 	issuers := oid("1.3.6.1.5.5.7.48.2")
 	if g.oneIn(2) {
-		add("1.3.6.1.5.5.7.1.1", false, seq(g.subset(seq(ocsp, uri("http://ocsp.invalid")), seq(issuers, uri("http://pki.invalid/ca.cer")), seq(issuers, uri(`file://\\pki\CA Files\ca.crt`)), seq(issuers, directory(c.issuer)))...))
+		add("1.3.6.1.5.5.7.1.1", false, seq(g.subset(seq(ocsp, uri("http://ocsp.invalid")),
+			seq(issuers, uri("http://pki.invalid/ca.cer")), seq(issuers, uri(`file://\\pki\CA Files\ca.crt`)), seq(issuers, directory(c.issuer)))...))
 	}
 	if g.oneIn(3) {
 		add(idTimestamps, false, tlv(tagOctets, []byte{0, 53, 0, 51, 0}, g.bytes(40), []byte{0, 0, 4, 3, 0, 4}, g.bytes(4)))
@@ -469,7 +476,8 @@ func (g generator) nameConstraints() []byte {
 		permitted = append(permitted, address(10, 0, 0, 0, 255, 0, 0, 0), address(slices.Concat([]byte{0xfc}, make([]byte, 15), []byte{0xfe}, make([]byte, 15))...))
 	}
 
-	excluded := g.subset(host("bad.example.com"), host(".example.org"), email("nobody@example.com"), email(".example.org"), uri("bad.example.com"), address(192, 0, 2, 0, 255, 255, 255, 0))
+	excluded := g.subset(host("bad.example.com"), host(".example.org"), email("nobody@example.com"), email(".example.org"),
+		uri("bad.example.com"), address(192, 0, 2, 0, 255, 255, 255, 0))
 	if g.rarely(2) { // GnuTLS then rejects all certificates below
 		excluded = append(excluded, directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.11", "Excluded").der()))))
 	}

@@ -91,7 +91,13 @@ func TestLimitedPSSKeys(t *testing.T) {
 		name := seq(tlv(tagSet, g.attribute("2.5.4.3", "Root").der()))
 		now := time.Now().UTC()
 		root := g.sign(certificate{serial: number(1), subject: name, issuer: name, key: key.info, from: now, until: now.AddDate(1, 0, 0)}, key, only)
-		r := &renewals{generator: g, members: []member{{key: key, imported: root}}, counts: &tally{of: map[string]int{}}, host: host, slot: fmt.Sprint("CA", only.salt)}
+		r := &renewals{
+			generator: g,
+			members:   []member{{key: key, imported: root}},
+			counts:    &tally{of: map[string]int{}},
+			host:      host,
+			slot:      fmt.Sprint("CA", only.salt),
+		}
 		r.bring()
 
 		_, renewal := r.node.Certify(t.Context(), nodetest.Console, r.slot, r.keys[0], r.order(0))
@@ -155,7 +161,8 @@ func (r *renewals) run(verifiers []verifier) {
 			r.renewByRequest(level)
 		case level > 0 && r.current[level-1].expired():
 			r.counts.add("expired issuers")
-			if _, err := r.node.Certify(r.Context(), nodetest.Console, r.slot, r.keys[level], r.order(level)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "renew it first") {
+			if _, err := r.node.Certify(r.Context(), nodetest.Console, r.slot, r.keys[level], r.order(level)); !acts.IsRefusal(err) ||
+				!strings.Contains(err.Error(), "renew it first") {
 				r.Fatalf("level %d under an expired issuer: %v", level, err)
 			}
 			queue = append(queue, level)
@@ -213,7 +220,11 @@ func (r *renewals) bring() {
 	for _, level := range r.Perm(len(r.members)) {
 		k := r.members[level].key
 		r.counts.add(k.kind + " keys")
-		made, err := r.node.Bring(r.Context(), nodetest.Console, r.slot, issuing.BroughtKey{NewKey: issuing.NewKey{Label: fmt.Sprint("level", level)}, Public: k.public, Carried: must(hsm.Carry(transport, k.private, k.public))})
+		made, err := r.node.Bring(r.Context(), nodetest.Console, r.slot, issuing.BroughtKey{
+			NewKey:  issuing.NewKey{Label: fmt.Sprint("level", level)},
+			Public:  k.public,
+			Carried: must(hsm.Carry(transport, k.private, k.public)),
+		})
 		r.check("importing the key", level, err)
 		r.keys[level] = made.Fingerprint
 		top := r.IntN(level + 1)
@@ -307,7 +318,8 @@ func (r *renewals) renew(level int, serial string) issuing.Plan {
 	if level > 0 {
 		end = min(end, issuer.until.Unix())
 	}
-	if off := got.until.Unix() - end; got.from.Before(began.Add(-10*time.Minute)) || got.from.After(time.Now()) || max(off, -off) > day || got.until.After(issuer.until) {
+	if off := got.until.Unix() - end; got.from.Before(began.Add(-10*time.Minute)) || got.from.After(time.Now()) ||
+		max(off, -off) > day || got.until.After(issuer.until) {
 		fail("it is valid from %v to %v, instead of from now to %v", got.from, got.until, time.Unix(end, 0).UTC())
 	}
 	want.from = got.from

@@ -31,7 +31,15 @@ func newCA(t *testing.T, name string, by *otherCA) *otherCA {
 		t.Fatal(err)
 	}
 	ca := &otherCA{key: key}
-	template := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(5, 0, 0), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	template := &x509.Certificate{
+		SerialNumber:          identity.SerialNumber(),
+		Subject:               pkix.Name{CommonName: name},
+		NotBefore:             time.Now().Add(-time.Hour),
+		NotAfter:              time.Now().AddDate(5, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
 	if by == nil {
 		by = &otherCA{template, key}
 	}
@@ -71,7 +79,8 @@ func TestImport(t *testing.T) {
 	}
 
 	request, err := x509.ParseCertificateRequest(der)
-	if err != nil || request.CheckSignature() != nil || request.Subject.String() != "CN=Server" || strings.Join(request.DNSNames, "") != "a.example" || len(request.Extensions) != 4 {
+	if err != nil || request.CheckSignature() != nil || request.Subject.String() != "CN=Server" ||
+		strings.Join(request.DNSNames, "") != "a.example" || len(request.Extensions) != 4 {
 		t.Fatalf("request: %v, %+v", err, request)
 	}
 	if s := i.status(t, key); !s.Waits || s.Next.Name != "Server" {
@@ -81,7 +90,12 @@ func TestImport(t *testing.T) {
 	root := newCA(t, "Root", nil)
 	middle := newCA(t, "Middle", root)
 	leaf := func(change func(*x509.Certificate)) *x509.Certificate {
-		c := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: request.Subject, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
+		c := &x509.Certificate{
+			SerialNumber: identity.SerialNumber(),
+			Subject:      request.Subject,
+			NotBefore:    time.Now().Add(-time.Hour),
+			NotAfter:     time.Now().AddDate(1, 0, 0),
+		}
 		change(c)
 		return middle.sign(t, c, request.PublicKey)
 	}

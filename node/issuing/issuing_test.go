@@ -47,7 +47,11 @@ func TestCreateSecret(t *testing.T) {
 		}
 	}
 
-	for field, n := range map[string]NewKey{"use": {Type: "aes-128", Kind: "ca"}, "type": {Type: "aes-128", Escrow: true}, "decrypt": {Type: "hmac-256", Decrypt: true}} {
+	for field, n := range map[string]NewKey{
+		"use":     {Type: "aes-128", Kind: "ca"},
+		"type":    {Type: "aes-128", Escrow: true},
+		"decrypt": {Type: "hmac-256", Decrypt: true},
+	} {
 		n.Label = field
 		if _, err := i.Create(t.Context(), nodetest.Console, "CA", n); Field(err) != field {
 			t.Errorf("%+v: %v", n, err)
@@ -71,7 +75,8 @@ func TestCreate(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
 	types, err := i.Types(t.Context(), "CA")
-	if err != nil || types[len(types)-1].Name != "hmac-512" || types[6].Name != "ed25519" || types[0].Stays || types[0].Name != DefaultType || types[4].Name != "rsa-3072" || types[4].Words != "RSA 3072" {
+	if err != nil || types[len(types)-1].Name != "hmac-512" || types[6].Name != "ed25519" || types[0].Stays ||
+		types[0].Name != DefaultType || types[4].Name != "rsa-3072" || types[4].Words != "RSA 3072" {
 		t.Fatalf("types: %+v, %v", types, err)
 	}
 
@@ -98,7 +103,8 @@ func TestCreate(t *testing.T) {
 			t.Errorf("created %+v, and the token has %s with ID %x", made, keyforms.Fingerprint(k), k.ID)
 		}
 		if k.Usage != want || !k.Extractable || !k.Sensitive || !k.PublicObject || k.PublicStored.Label != k.Label || awaitsCertificate(o, k) != waiting {
-			t.Errorf("key %q: usage %s, extractable %v, sensitive %v, public key %v labelled %q, waits %v", k.Label, k.Usage, k.Extractable, k.Sensitive, k.PublicObject, k.PublicStored.Label, awaitsCertificate(o, k))
+			t.Errorf("key %q: usage %s, extractable %v, sensitive %v, public key %v labelled %q, waits %v", k.Label,
+				k.Usage, k.Extractable, k.Sensitive, k.PublicObject, k.PublicStored.Label, awaitsCertificate(o, k))
 		}
 	}
 

@@ -105,7 +105,8 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 		}
 	}
 
-	if len(records) != 2 || !strings.Contains(records[1].Detail, c.SerialNumber.Text(16)) || !strings.Contains(records[1].Detail, c.NotBefore.Format("2006-01-02T15:04:05Z")) {
+	if len(records) != 2 || !strings.Contains(records[1].Detail, c.SerialNumber.Text(16)) ||
+		!strings.Contains(records[1].Detail, c.NotBefore.Format("2006-01-02T15:04:05Z")) {
 		t.Fatalf("recorded as %+v", records)
 	}
 
@@ -126,7 +127,8 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 		CRLs: []string{"http://example.com/root.crl"}, IssuerURLs: []string{"http://example.com/root.crt"}, OCSPURLs: []string{"http://example.com/ocsp"}}
 	_, first := i.certified(t, ca, Order{Wanted: Wanted{Use: ForCA, Name: "Issuing", Unit: "PKI", Days: 100, Terms: terms}, IssuerKey: root})
 	lint(t, i.status(t, ca).Chain[0])
-	if first.MaxPathLen != 1 || !first.PermittedDNSDomainsCritical || len(first.ExcludedIPRanges)+len(first.Policies)+len(first.CRLDistributionPoints)+len(first.IssuingCertificateURL)+len(first.OCSPServer) != 5 {
+	if first.MaxPathLen != 1 || !first.PermittedDNSDomainsCritical ||
+		len(first.ExcludedIPRanges)+len(first.Policies)+len(first.CRLDistributionPoints)+len(first.IssuingCertificateURL)+len(first.OCSPServer) != 5 {
 		t.Errorf("the terms are not in %+v", first)
 	}
 
@@ -189,7 +191,8 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 		}
 	}
 
-	if a, b := issued[0], issued[1]; !bytes.Equal(a.RawSubject, b.RawSubject) || !reflect.DeepEqual(a.Extensions, b.Extensions) || !slices.Equal(b.PermittedDNSDomains, []string{"example.com"}) {
+	if a, b := issued[0], issued[1]; !bytes.Equal(a.RawSubject, b.RawSubject) || !reflect.DeepEqual(a.Extensions, b.Extensions) ||
+		!slices.Equal(b.PermittedDNSDomains, []string{"example.com"}) {
 		t.Errorf("%+v became %+v", a, b)
 	}
 }
@@ -201,9 +204,14 @@ func TestIssuersLimits(t *testing.T) {
 	root := i.made(t, NewKey{Label: "root"})
 	ca := i.made(t, NewKey{Label: "ca"})
 	key := i.made(t, NewKey{Label: "key"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100, Terms: Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}}})
+	i.certified(t, root, Order{
+		Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100, Terms: Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}},
+	})
 
-	plan, c := i.certified(t, ca, Order{Wanted: Wanted{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}}, IssuerKey: root})
+	plan, c := i.certified(t, ca, Order{
+		Wanted:    Wanted{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}},
+		IssuerKey: root,
+	})
 	for _, says := range []string{"valid for less than 7300 days", "permits DNS:com", "does not have the policy 1.2.4"} {
 		if !strings.Contains(plan.text(), says) || !c.NotAfter.Equal(i.status(t, root).Chain[0].Until) {
 			t.Errorf("valid until %s, and no %q in\n%s", c.NotAfter, says, plan.text())
@@ -236,23 +244,39 @@ func TestOperatorDecides(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	subject := pkix.Name{ExtraNames: []pkix.AttributeTypeAndValue{{Type: asn1.ObjectIdentifier{0, 9, 2342, 19200300, 100, 1, 25}, Value: asn1.RawValue{Tag: asn1.TagIA5String, Bytes: []byte("example")}},
-		{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: asn1.RawValue{Tag: asn1.TagUTF8String, Bytes: []byte("www.example.com")}}}}
-	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject, URIs: []*url.URL{{Scheme: "spiffe", Host: "example"}}, ExtraExtensions: []pkix.Extension{
-		{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 3, 1, 1, 0xff}}, {Id: asn1.ObjectIdentifier{2, 5, 29, 14}, Value: []byte{4, 2, 0xca, 0xfe}}, {Id: asn1.ObjectIdentifier{1, 2, 3}, Value: []byte{5, 0}}}}, key)
+	subject := pkix.Name{
+		ExtraNames: []pkix.AttributeTypeAndValue{
+			{Type: asn1.ObjectIdentifier{0, 9, 2342, 19200300, 100, 1, 25}, Value: asn1.RawValue{Tag: asn1.TagIA5String, Bytes: []byte("example")}},
+			{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: asn1.RawValue{Tag: asn1.TagUTF8String, Bytes: []byte("www.example.com")}},
+		},
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
+		Subject: subject,
+		URIs:    []*url.URL{{Scheme: "spiffe", Host: "example"}},
+		ExtraExtensions: []pkix.Extension{
+			{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 3, 1, 1, 0xff}},
+			{Id: asn1.ObjectIdentifier{2, 5, 29, 14}, Value: []byte{4, 2, 0xca, 0xfe}},
+			{Id: asn1.ObjectIdentifier{1, 2, 3}, Value: []byte{5, 0}}},
+	}, key)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	request, _ := x509.ParseCertificateRequest(der)
 	text := pem.EncodeToMemory(&pem.Block{Type: "NEW CERTIFICATE REQUEST", Bytes: der})
-	for _, file := range [][]byte{der, text, []byte(base64.StdEncoding.EncodeToString(der)), append([]byte("\ufeffPlease sign:\r\n"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n> "))...)} {
+	for _, file := range [][]byte{
+		der,
+		text,
+		[]byte(base64.StdEncoding.EncodeToString(der)),
+		append([]byte("\ufeffPlease sign:\r\n"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n> "))...),
+	} {
 		signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: file, Use: ForTLS, Hosts: []string{"a.example.com"}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		c := firstIn(t, signed.Chain)
-		if c.IsCA || len(c.URIs) > 0 || len(c.Extensions) != 6 || !bytes.Equal(c.RawSubject, request.RawSubject) || !bytes.Equal(c.SubjectKeyId, []byte{0xca, 0xfe}) || signed.Plan.Subject != "CN=www.example.com,DC=example" {
+		if c.IsCA || len(c.URIs) > 0 || len(c.Extensions) != 6 || !bytes.Equal(c.RawSubject, request.RawSubject) ||
+			!bytes.Equal(c.SubjectKeyId, []byte{0xca, 0xfe}) || signed.Plan.Subject != "CN=www.example.com,DC=example" {
 			t.Errorf("issued %+v", c)
 		}
 		if said := signed.Plan.text(); !strings.Contains(said, "asks for a CA certificate") || !strings.Contains(said, "Extension 1.2.3") {
@@ -264,11 +288,15 @@ func TestOperatorDecides(t *testing.T) {
 		t.Errorf("copying the extensions of a CA into a server's certificate: %v", err)
 	}
 
-	inBER, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject, ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 0x80, 1, 1, 0xff, 0, 0}}}}, key)
+	inBER, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
+		Subject:         subject,
+		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 0x80, 1, 1, 0xff, 0, 0}}},
+	}, key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: inBER, Use: ForTLS, Copy: true}); err != nil || firstIn(t, signed.Chain).IsCA {
+	if signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: inBER, Use: ForTLS, Copy: true}); err != nil ||
+		firstIn(t, signed.Chain).IsCA {
 		t.Errorf("basic constraints in BER: %v", err)
 	}
 

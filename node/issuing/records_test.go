@@ -42,8 +42,16 @@ func (m importer) signedBy(ca *otherCA, change func(*x509.Certificate)) *x509.Ce
 		m.t.Fatal(err)
 	}
 
-	c := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: pkix.Name{CommonName: "Issuing"}, SubjectKeyId: []byte{1}, NotBefore: ca.cert.NotBefore, NotAfter: time.Now().AddDate(1, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 2}
+	c := &x509.Certificate{
+		SerialNumber:          identity.SerialNumber(),
+		Subject:               pkix.Name{CommonName: "Issuing"},
+		SubjectKeyId:          []byte{1},
+		NotBefore:             ca.cert.NotBefore,
+		NotAfter:              time.Now().AddDate(1, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLen:            2,
+	}
 	if change != nil {
 		change(c)
 	}
@@ -110,7 +118,8 @@ func TestImportAsksForConfirmation(t *testing.T) {
 	if err := m.try(Consent{Confirm: true, Replaces: good.SHA256}, server); err != nil {
 		t.Fatal(err)
 	}
-	if s := m.status(t, m.key); s.Chain[0].CA || len(s.Earlier) != 2 || s.Earlier[0].SHA256 != good.SHA256 || s.Earlier[0].ChainPEM != good.PEM+string(pemOf(root.cert)) || !s.Earlier[1].Expired {
+	if s := m.status(t, m.key); s.Chain[0].CA || len(s.Earlier) != 2 || s.Earlier[0].SHA256 != good.SHA256 ||
+		s.Earlier[0].ChainPEM != good.PEM+string(pemOf(root.cert)) || !s.Earlier[1].Expired {
 		t.Fatalf("after the import: %+v", s)
 	}
 	if _, asks := errors.AsType[*Unconfirmed](m.PutBack(t.Context(), nodetest.Console, "CA", m.key, good.SHA256[:8], Consent{})); !asks {
@@ -151,7 +160,11 @@ func TestIssuerAlone(t *testing.T) {
 		t.Errorf("with renewed issuers: %+v", s)
 	}
 
-	for says, c := range map[string]*x509.Certificate{"already in the chain": renewed, "the chain keeps": again(middle, 2), "the chain is broken": newCA(t, "Middle", root).cert} {
+	for says, c := range map[string]*x509.Certificate{
+		"already in the chain": renewed,
+		"the chain keeps":      again(middle, 2),
+		"the chain is broken":  newCA(t, "Middle", root).cert,
+	} {
 		if err := m.try(Consent{}, c); !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
 		}

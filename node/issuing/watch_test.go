@@ -34,7 +34,8 @@ func TestTasks(t *testing.T) {
 		if tasks := i.Tasks("CA"); len(tasks) != 1 || !tasks[0].Ends.IsZero() || tasks[0].Label != c.label {
 			t.Fatalf("%s has no certificate, and the tasks are %+v", c.label, tasks)
 		}
-		if err := i.Issue(t.Context(), nodetest.Console, "CA", key, Order{Wanted: Wanted{Use: c.use, Name: c.label, Hosts: []string{"a.example"}, Days: c.days}}); err != nil {
+		if err := i.Issue(t.Context(), nodetest.Console,
+			"CA", key, Order{Wanted: Wanted{Use: c.use, Name: c.label, Hosts: []string{"a.example"}, Days: c.days}}); err != nil {
 			t.Fatal(err)
 		}
 

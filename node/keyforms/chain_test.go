@@ -31,7 +31,10 @@ func TestIssuersGoWithTheirKey(t *testing.T) {
 	root := signed(named("Root", 1), "Root", rootKey.Public().(ed25519.PublicKey))
 	key := hsm.Key{Class: hsm.PrivateKey, ID: []byte{2}}
 	key.Public, _ = x509.MarshalPKIXPublicKey(public)
-	for name, own := range map[string]hsm.Certificate{"spelling": signed(named("Issuing", 2), "ROOT ", public), "rollover": signed(named("Root", 2), "Root", public)} {
+	for name, own := range map[string]hsm.Certificate{
+		"spelling": signed(named("Issuing", 2), "ROOT ", public),
+		"rollover": signed(named("Root", 2), "Root", public),
+	} {
 		list := NewShelf(hsm.Objects{Keys: []hsm.Key{key}, Certificates: []hsm.Certificate{root, own}}, reconcile.Protocol).Of(key)
 		with := entries.Of(key, list)
 		without := entries.Of(key, []hsm.Certificate{own})

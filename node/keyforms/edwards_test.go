@@ -12,7 +12,15 @@ import (
 func TestEd25519IsCopiedUnlessModuleCannot(t *testing.T) {
 	public, _, _ := ed25519.GenerateKey(nil)
 	spki, _ := x509.MarshalPKIXPublicKey(public)
-	k := hsm.Key{Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte{1}, Public: spki, Extractable: true, Usage: hsm.UseSign, Params: []byte{6, 3, 0x2b, 0x65, 0x70}}
+	k := hsm.Key{
+		Class:       hsm.PrivateKey,
+		Type:        "Ed25519",
+		ID:          []byte{1},
+		Public:      spki,
+		Extractable: true,
+		Usage:       hsm.UseSign,
+		Params:      []byte{6, 3, 0x2b, 0x65, 0x70},
+	}
 	if got := Obstacle(k); got != "" {
 		t.Errorf("obstacle %q", got)
 	}

@@ -14,7 +14,9 @@ func TestForeignTypes(t *testing.T) {
 		"0x4A": {"ML-DSA", "does not tell the parameter set"}, "0x46": {"HSS/LMS", "one-time signatures"},
 		"EC 06032b6571": {"Ed448", "does not test Ed448 signatures"},
 		"0x47":          {"XMSS", "one-time signatures"}, "0x48": {"XMSS-MT", "one-time signatures"},
-		"0x49": {"ML-KEM", "an ML-KEM key cannot sign"}, "0x4B": {"SLH-DSA", "does not test SLH-DSA signatures"}, "0x80000001": {"0x80000001", "cannot identify or test"},
+		"0x49":       {"ML-KEM", "an ML-KEM key cannot sign"},
+		"0x4B":       {"SLH-DSA", "does not test SLH-DSA signatures"},
+		"0x80000001": {"0x80000001", "cannot identify or test"},
 	} {
 		k := hsm.Key{Class: hsm.PrivateKey, Type: kind, ID: []byte{1}, Label: "pq", Doubt: hsm.Doubt{Code: hsm.DoubtNames}}
 		if why := coverage.ObstacleWords(Obstacle(k)); k.Kind() != want[0] || !strings.Contains(why, want[1]) {

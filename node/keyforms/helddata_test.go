@@ -16,7 +16,9 @@ func TestHeldData(t *testing.T) {
 	}
 
 	one := fact("shop", "a\x00\n\xff"+strings.Repeat("é", fsm.MaxDataName), "v")
-	held := HeldData(hsm.Objects{Data: []hsm.Data{one, one, fact("a", "b", "1"), fact("a", "b", "2"), fact("ab", "", "1"), fact("", "ab", "1"), fact("", "", "nameless")}})
+	held := HeldData(hsm.Objects{
+		Data: []hsm.Data{one, one, fact("a", "b", "1"), fact("a", "b", "2"), fact("ab", "", "1"), fact("", "ab", "1"), fact("", "", "nameless")},
+	})
 	if len(held) != 5 {
 		t.Fatalf("%d data objects, want 5: %v", len(held), held)
 	}

@@ -56,16 +56,22 @@ func TestDataPlaces(t *testing.T) {
 		from   string // "node: value of node"
 	}{
 		{"switched off", fsm.SyncPolicy{Mode: fsm.Automatic}, []func(*fsm.State){holds("node1", x)}, "", "", ""},
-		{"on one", on, []func(*fsm.State){holds("node1", x)}, "present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
+		{"on one", on, []func(*fsm.State){holds("node1", x)},
+			"present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
 		{"everywhere", on, []func(*fsm.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
 		{"two values", on, []func(*fsm.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
 		{"removed on one", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", x)}, "present removed present", "writes it again", ""},
 		{"the wrong one removed", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", y)}, "present missing present", "", "node2: x of node1"},
-		{"one of two wrong ones removed", on, []func(*fsm.State){holds("node1", x), holds("node3", y), removed("node2", y)}, "differs missing differs", "", "node2: x of node1"},
+		{"one of two wrong ones removed", on, []func(*fsm.State){holds("node1", x), holds("node3", y), removed("node2", y)},
+			"differs missing differs", "", "node2: x of node1"},
 		{"too large", on, []func(*fsm.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
 		{"too large on one", on, []func(*fsm.State){holds("node1", large), holds("node2", x)}, "present present missing", "it cannot be copied", "node3: x of node2"},
-		{"a token that takes none", on, []func(*fsm.State){holds("node1 node3", x), change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" })}, "present missing present", "cannot store data objects", ""},
-		{"no trust", on, []func(*fsm.State){holds("node1", x), func(s *fsm.State) { s.Trust["node2"] = nil }}, "present missing missing", "node2 does not trust node1", "node3: x of node1"},
+		{"a token that takes none", on, []func(*fsm.State){
+			holds("node1 node3", x),
+			change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" }),
+		}, "present missing present", "cannot store data objects", ""},
+		{"no trust", on, []func(*fsm.State){holds("node1", x), func(s *fsm.State) { s.Trust["node2"] = nil }},
+			"present missing missing", "node2 does not trust node1", "node3: x of node1"},
 		{"the source is closed", on, []func(*fsm.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
 		{"the receiver is closed", on, []func(*fsm.State){holds("node1 node3", x), closed("node2")}, "present slot down present", "the slot is closed on node2", ""},
 		{"the source takes no part", some, []func(*fsm.State){holds("node1", x)}, "", "", ""},
@@ -120,7 +126,9 @@ func TestFittingData(t *testing.T) {
 
 	cut := fact("cut", "4")
 	cut.Size = 5
-	sent := []hsm.Data{fact("a", "1"), fact("a", "1"), fact("b", "another value"), fact("long", long), fact("", "nameless"), cut, fact("not wanted", "1"), fact("c", "3")}
+	sent := []hsm.Data{
+		fact("a", "1"), fact("a", "1"), fact("b", "another value"), fact("long", long), fact("", "nameless"), cut, fact("not wanted", "1"), fact("c", "3"),
+	}
 	for room, want := range map[int]string{9: "a c", 1: "a", 0: ""} {
 		if taken, list := dataKind.selectWanted(sent, wanted, room); strings.Join(list, " ") != want || len(taken) != len(list) {
 			t.Errorf("with room for %d: %v", room, list)

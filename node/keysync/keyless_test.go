@@ -70,7 +70,8 @@ func TestKeylessPlaces(t *testing.T) {
 			}
 		}
 
-		if fmt.Sprint(got.Nodes["node2"], " ", got.Nodes["node3"]) != c.want || strings.Join(to, " ") != c.to || !strings.Contains(fmt.Sprint(got.Reasons), c.reason) {
+		if fmt.Sprint(got.Nodes["node2"], " ", got.Nodes["node3"]) != c.want || strings.Join(to, " ") != c.to ||
+			!strings.Contains(fmt.Sprint(got.Reasons), c.reason) {
 			t.Errorf("%s: copied to %v; %+v", what, to, got)
 		}
 	}

@@ -104,7 +104,7 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	sent := keyforms.Stored(in.Key, in.Certificates)
 
 	// A source that has copied a change from another node reports that node's digest. So a difference between the package and the
-	// source's report does not by itself show a later change.
+	// source's report is not enough to show a later change.
 	if sent != theirs.Stored && held[a.header.Source].Reported.After(record.Listed) {
 		switch {
 		case record.Auto && theirs.Touched().After(record.Listed):

@@ -1,4 +1,4 @@
-// This file handles receipts: the signed statements in which a receiver says what became of each key of a package.
+// This file handles receipts: the signed statements in which a receiver reports the result for each key of a package.
 
 package keysync
 

@@ -12,7 +12,12 @@ import (
 // TestAboutAPackage: a receipt has to tell of each key of its package, and of no other.
 func TestAboutAPackage(t *testing.T) {
 	p := fsm.Package{ID: "p", Slot: "CA", Head: "head", Keys: []string{"a", "b"}, Expires: time.Time{}}
-	r := syncpkg.Receipt{Package: "p", Slot: "CA", SHA256: "head", Keys: []syncpkg.KeyResult{{Fingerprint: "a", Result: syncpkg.Imported}, {Fingerprint: "b", Result: syncpkg.Conflict}}}
+	r := syncpkg.Receipt{
+		Package: "p",
+		Slot:    "CA",
+		SHA256:  "head",
+		Keys:    []syncpkg.KeyResult{{Fingerprint: "a", Result: syncpkg.Imported}, {Fingerprint: "b", Result: syncpkg.Conflict}},
+	}
 	if err := checkReceiptMatches(p, r); err != nil {
 		t.Error(err) // also of a package that has expired: a receipt is a record
 	}

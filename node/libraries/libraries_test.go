@@ -106,8 +106,10 @@ func TestSettings(t *testing.T) {
 	net := knownLibraries["nethsm_pkcs11"]
 	for name, bad := range map[string]map[string]string{
 		"missing": {"url": "https://hsm"}, "another": {"url": "https://hsm", "user": "op", "LD_PRELOAD": "/tmp/x.so"}, "no URL": {"url": "file:///etc", "user": "op"},
-		"with a password": {"url": "https://a:b@hsm", "user": "op"}, "two lines": {"url": "https://hsm", "user": "op\nlog_file: /etc/x"}, "long": {"url": "https://hsm", "user": strings.Repeat("x", 1001)},
-		"no fingerprint": {"url": "https://hsm", "user": "op", "fingerprint": "12"},
+		"with a password": {"url": "https://a:b@hsm", "user": "op"},
+		"two lines":       {"url": "https://hsm", "user": "op\nlog_file: /etc/x"},
+		"long":            {"url": "https://hsm", "user": strings.Repeat("x", 1001)},
+		"no fingerprint":  {"url": "https://hsm", "user": "op", "fingerprint": "12"},
 	} {
 		if err := net.Check(bad); err == nil {
 			t.Errorf("%s is taken", name)

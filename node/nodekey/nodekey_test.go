@@ -51,7 +51,10 @@ func TestPassphraseFile(t *testing.T) {
 	for _, c := range []struct{ content, says string }{
 		{passphrase0, ""}, {passphrase0 + "\n", ""}, {passphrase0 + "\r\n", ""}, {"\ufeff" + passphrase0 + " \n\n", ""},
 		{"\xff\xfe" + strings.Join(strings.Split(passphrase0+"\r\n", ""), "\x00") + "\x00", ""},
-		{"", "not the passphrase"}, {passphrase0 + "\nx\n", "not the passphrase"}, {strings.Repeat("x", 1<<20), "not the passphrase"}, {"\xff\xfe", "not the passphrase"},
+		{"", "not the passphrase"},
+		{passphrase0 + "\nx\n", "not the passphrase"},
+		{strings.Repeat("x", 1<<20), "not the passphrase"},
+		{"\xff\xfe", "not the passphrase"},
 	} {
 		write(c.content)
 		k, err := Open(dir, SealConfig{PassphraseFile: file})
@@ -161,8 +164,10 @@ func TestDamagedKeys(t *testing.T) {
 
 	for name, text := range map[string]string{
 		"empty": "", "cut off": string(good[:len(good)/2]), "not JSON": "node key", "another format": strings.Replace(string(good), "key-1", "key-9", 1),
-		"another field": strings.Replace(string(good), `"format"`, `"x":1,"format"`, 1), "protected by nothing": strings.Replace(string(good), `"passphrase"`, `"none"`, 1),
-		"much memory": strings.Replace(string(good), `"memory":64`, `"memory":4294967295`, 1), "no passes": strings.Replace(string(good), `"passes":1`, `"passes":0`, 1),
+		"another field":          strings.Replace(string(good), `"format"`, `"x":1,"format"`, 1),
+		"protected by nothing":   strings.Replace(string(good), `"passphrase"`, `"none"`, 1),
+		"much memory":            strings.Replace(string(good), `"memory":64`, `"memory":4294967295`, 1),
+		"no passes":              strings.Replace(string(good), `"passes":1`, `"passes":0`, 1),
 		"a TPM without its part": strings.Replace(string(good), `"passphrase"`, `"tpm"`, 1), "long": strings.Repeat(" ", maxSealedSize) + string(good),
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

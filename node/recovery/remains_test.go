@@ -34,13 +34,14 @@ func TestRemains(t *testing.T) {
 		behind   bool
 		says     string // empty: it is forced
 	}{
-		"alone":                         {false, nil, sentence, false, ""},
-		"more blanks":                   {false, nil, " " + strings.ReplaceAll(sentence, " ", "  ") + "\n", false, ""},
-		"small letters":                 {false, nil, strings.ToLower(sentence), false, "exactly as shown"},
-		"another node":                  {false, nil, strings.Replace(sentence, "NODE1", "NODE2", 1), false, "exactly as shown"},
-		"nothing":                       {false, nil, "", false, "exactly as shown"},
-		"a majority":                    {true, nil, sentence, true, "has its majority"},
-		"a majority answers":            {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(1, 1, true)}, sentence, true, "a majority of the nodes is online"},
+		"alone":         {false, nil, sentence, false, ""},
+		"more blanks":   {false, nil, " " + strings.ReplaceAll(sentence, " ", "  ") + "\n", false, ""},
+		"small letters": {false, nil, strings.ToLower(sentence), false, "exactly as shown"},
+		"another node":  {false, nil, strings.Replace(sentence, "NODE1", "NODE2", 1), false, "exactly as shown"},
+		"nothing":       {false, nil, "", false, "exactly as shown"},
+		"a majority":    {true, nil, sentence, true, "has its majority"},
+		"a majority answers": {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(1, 1, true)}, sentence, true,
+			"a majority of the nodes is online"},
 		"another knows as much":         {false, map[string]acts.Seen{"node2": at(3, 100, true)}, sentence, false, ""},
 		"another knows more":            {false, map[string]acts.Seen{"node2": at(3, 101, true)}, sentence, false, "node2 is online, too, and has newer data"},
 		"and may":                       {false, map[string]acts.Seen{"node2": at(3, 101, true)}, sentence, true, ""},

@@ -77,7 +77,12 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	seat := fsm.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
 	s.apply(t, nodetest.Console, &fsm.PutSeat{Slot: "code", Seat: seat})
 
-	specs := map[string]hsm.KeySpec{"rsa": {Type: "RSA", Bits: 2048}, "p256": {Type: "EC", Curve: "P-256"}, "p384": {Type: "EC", Curve: "P-384"}, "ed": {Type: "Ed25519"}}
+	specs := map[string]hsm.KeySpec{
+		"rsa":  {Type: "RSA", Bits: 2048},
+		"p256": {Type: "EC", Curve: "P-256"},
+		"p384": {Type: "EC", Curve: "P-384"},
+		"ed":   {Type: "Ed25519"},
+	}
 	for _, label := range append(keys, "p256") {
 		spec := specs[label]
 		spec.ID = []byte(label)
@@ -142,7 +147,9 @@ func TestSign(t *testing.T) {
 	sum512 := sha512.Sum512(text)
 	for _, q := range []Request{
 		digestOf("a release", "rsa", RSAPKCS1, "sha256"), digestOf("a release", "rsa", RSAPKCS1, "sha512"), digestOf("a release", "rsa", RSAPSS, "sha256"),
-		digestOf("a release", "p256", ECDSA, "sha256"), digestOf("a release", "p256", ECDSA, "sha512"), digestOf("a release", fmt.Sprintf("%x", "p256"), ECDSARaw, "sha256"),
+		digestOf("a release", "p256", ECDSA, "sha256"),
+		digestOf("a release", "p256", ECDSA, "sha512"),
+		digestOf("a release", fmt.Sprintf("%x", "p256"), ECDSARaw, "sha256"),
 		digestOf("a release", "p384", ECDSARaw, "sha512"), {Key: "ed", Mechanism: Ed25519, Message: base(text), Slot: "code"},
 	} {
 		made, err := s.Sign(t.Context(), c, q)
@@ -186,7 +193,8 @@ func TestSign(t *testing.T) {
 			good = ecdsa.VerifyASN1(key, digest, made.Signature)
 			half := len(made.Signature) / 2
 			if q.Mechanism == ECDSARaw {
-				good = half == key.Params().BitSize/8 && ecdsa.Verify(key, digest, new(big.Int).SetBytes(made.Signature[:half]), new(big.Int).SetBytes(made.Signature[half:]))
+				good = half == key.Params().BitSize/8 &&
+					ecdsa.Verify(key, digest, new(big.Int).SetBytes(made.Signature[:half]), new(big.Int).SetBytes(made.Signature[half:]))
 			}
 		case ed25519.PublicKey:
 			good = ed25519.Verify(key, text, made.Signature)
@@ -321,7 +329,12 @@ func TestApproved(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for _, name := range []string{"anna", "vera"} {
-		s.apply(t, nodetest.Console, &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}}})
+		s.apply(t, nodetest.Console, &fsm.PutAccount{
+			Name:  name,
+			Hash:  "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA",
+			New:   true,
+			Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}},
+		})
 	}
 
 	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})

@@ -142,7 +142,8 @@ func TestAgents(t *testing.T) {
 		}
 
 		edwards, _ := pubkey.Parse(keys["ed"].Public)
-		if signature, err := signs.sign(p11client.Sign{Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage)}); err != nil || !edwards.Verify(data(p11client.MaxMessage), signature) {
+		if signature, err := signs.sign(p11client.Sign{Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage)}); err != nil ||
+			!edwards.Verify(data(p11client.MaxMessage), signature) {
 			t.Errorf("EdDSA: %v", err)
 		}
 	})

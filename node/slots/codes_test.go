@@ -206,7 +206,8 @@ func TestTwoChangeOneCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if info, err := mod.Info(t.Context()); err != nil || len(info.Tokens) == 0 || slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.CodeCountLow }) {
+	if info, err := mod.Info(t.Context()); err != nil || len(info.Tokens) == 0 ||
+		slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.CodeCountLow }) {
 		t.Errorf("a wrong code was tried: %+v, %v", info.Tokens, err)
 	}
 	if err := m.Deactivate(t.Context(), nodetest.Console, "hand"); err != nil {

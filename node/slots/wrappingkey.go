@@ -156,7 +156,8 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 // refuseNamesake refuses a key that has the name of the slot's wrapping key, but may be another key. Otherwise a repeated command,
 // which looks like no change, would replace the wrapping key.
 func (s *Slots) refuseNamesake(label string) error {
-	return acts.Refuse(`the token of %s fails the test of the slot's wrapping key, and may have another key with the same name: "keyferry slots test %s" says why. `+
+	return acts.Refuse(`the token of %s fails the test of the slot's wrapping key, and may have another key with the same name: `+
+		`"keyferry slots test %s" says why. `+
 		"To replace the wrapping key, end its use first (--none). Its backups then no longer count", s.h.Name(), label)
 }
 

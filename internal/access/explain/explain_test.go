@@ -38,7 +38,9 @@ func addSlot(s *fsm.State, label, key string, nodes ...string) {
 	s.Keys[label] = map[string]fsm.Inventory{}
 	for _, node := range nodes {
 		s.Slots[label].Seats[node] = fsm.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
-		s.Keys[label][node] = fsm.Inventory{Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
+		s.Keys[label][node] = fsm.Inventory{
+			Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}},
+		}
 	}
 }
 
@@ -71,7 +73,10 @@ func addClients(s *fsm.State) {
 
 func addEscrow(s *fsm.State) {
 	addSlot(s, "vault", "bb22", "node2")
-	s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
+	s.Escrow = fsm.Escrow{
+		Masters: map[string]fsm.MasterKey{"bb22": {Slot: "vault", Label: "master"}},
+		Keys:    map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}},
+	}
 }
 
 // render has one line for each Line, which begins with the title of its section.
@@ -106,7 +111,10 @@ func TestKey(t *testing.T) {
 	}{
 		{name: "plain", change: func(*fsm.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
-			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
+			"Nodes | Root on node1, node2 and node3 | Can use the key at any time",
+			"Root on any node of the cluster",
+			"is extractable on node1, node2 and node3",
+			"before an import",
 			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
 			"!Who was told"}},
 		{name: "accounts", change: func(s *fsm.State) {
@@ -151,7 +159,10 @@ func TestKey(t *testing.T) {
 		{name: "programs", change: func(s *fsm.State) {
 			addClients(s)
 			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightDecrypt, fsm.RightRename} })
-			s.Apps = map[string]fsm.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
+			s.Apps = map[string]fsm.App{
+				"ejbca":   {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}},
+				"no-code": {Slots: []string{"ca"}},
+			}
 		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
 		{name: "deriving", change: func(s *fsm.State) {
@@ -174,26 +185,51 @@ func TestKey(t *testing.T) {
 				h.Sensitive = false
 			})
 		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
-		{name: "sealed", change: func(s *fsm.State) {
-			editKey(s, func(h *fsm.Held) { h.Extractable = false })
-			delete(s.Keys["ca"]["node3"].Keys, root)
-			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
-		}, want: []string{"is not extractable", "Nodes | Root on node1 and node2 |", "If the key is copied to the other tokens | Root on node3", "only from an earlier copy",
-			"Only if a backup was created while the key was extractable", "!Can restore the key", "New backups do not contain the key", "Earlier recovery codes"}},
+		{
+			name: "sealed",
+			change: func(s *fsm.State) {
+				editKey(s, func(h *fsm.Held) { h.Extractable = false })
+				delete(s.Keys["ca"]["node3"].Keys, root)
+				s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+			},
+			want: []string{
+				"is not extractable",
+				"Nodes | Root on node1 and node2 |",
+				"If the key is copied to the other tokens | Root on node3",
+				"only from an earlier copy",
+				"Only if a backup was created while the key was extractable",
+				"!Can restore the key",
+				"New backups do not contain the key",
+				"Earlier recovery codes",
+			},
+		},
 		{name: "cards", change: func(s *fsm.State) {
 			s.Backup.Code.Public = []byte{1}
 			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
 		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the authentication codes that nodes store", "!backup alone", "!spare"}},
-		{name: "other slot", change: func(s *fsm.State) {
-			addSlot(s, "test", root, "node1")
-			addAccount(s, "tess", fsm.CryptoOfficer, "test")
-		}, want: []string{"Through slot test | As crypto officer: tess |", "Through slot test | Root on node1 |", "People | As crypto officer: carl |", "!test | As security"}},
+		{
+			name: "other slot",
+			change: func(s *fsm.State) {
+				addSlot(s, "test", root, "node1")
+				addAccount(s, "tess", fsm.CryptoOfficer, "test")
+			},
+			want: []string{
+				"Through slot test | As crypto officer: tess |",
+				"Through slot test | Root on node1 |",
+				"People | As crypto officer: carl |",
+				"!test | As security",
+			},
+		},
 		{name: "removed", change: func(s *fsm.State) {
 			s.Removed = map[string]fsm.Slot{"old@1": {Label: "old", Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {}},
 				Tokens: []fsm.FormerToken{{Node: "node8", Serial: "08", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Generated}}}}}
 		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
 			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
-		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
+		{
+			name:   "escrow without a policy",
+			change: addEscrow,
+			want:   []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"},
+		},
 		{name: "escrow", change: func(s *fsm.State) {
 			addEscrow(s)
 			s.Policies["escrow.recover"] = fsm.Policy{Needs: 1, Role: fsm.SecurityOfficer}
@@ -204,12 +240,21 @@ func TestKey(t *testing.T) {
 			}
 		}, want: []string{"had an authentication code earlier | Keep it until it is replaced",
 			"The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
-		{name: "forgotten", change: func(s *fsm.State) {
-			addEscrow(s)
-			delete(s.Slots, "ca")
-			delete(s.Keys, "ca")
-			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
-		}, want: []string{"People | As security officer: sofie", "As crypto officer: carl | Can bring the key back", "Backups | Anyone with the recovery code", "also the master escrow key"}},
+		{
+			name: "forgotten",
+			change: func(s *fsm.State) {
+				addEscrow(s)
+				delete(s.Slots, "ca")
+				delete(s.Keys, "ca")
+				s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+			},
+			want: []string{
+				"People | As security officer: sofie",
+				"As crypto officer: carl | Can bring the key back",
+				"Backups | Anyone with the recovery code",
+				"also the master escrow key",
+			},
+		},
 		{name: "restored", change: func(s *fsm.State) {
 			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
 			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{root: {}}}}}
@@ -218,7 +263,11 @@ func TestKey(t *testing.T) {
 			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
 			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"other": {}}}}}
 		}, want: []string{"!node7"}},
-		{name: "older node", change: func(s *fsm.State) { edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
+		{
+			name:   "older node",
+			change: func(s *fsm.State) { edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 }) },
+			want:   []string{"Until all nodes are upgraded"},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(3)
@@ -236,7 +285,8 @@ func TestSlot(t *testing.T) {
 	s := world(2)
 	addClients(s)
 	addEscrow(s)
-	says(t, Snapshot{State: s, Now: now}.Slot("ca").text(), "Can use the keys at any time", "ci (until 2031-01-01) and tls-only", "limited to some of the keys", "Escrow | Root on node2", "!suspended")
+	says(t, Snapshot{State: s, Now: now}.Slot("ca").text(),
+		"Can use the keys at any time", "ci (until 2031-01-01) and tls-only", "limited to some of the keys", "Escrow | Root on node2", "!suspended")
 	says(t, Snapshot{State: s, Now: now}.Slot("vault").text(), "!Escrow |")
 	if got := FindAbsent(s, "ca", "root"); len(got) != 1 || got[0] != root || len(FindAbsent(s, "vault", "root"))+len(FindAbsent(s, "ca", root[:7])) > 0 {
 		t.Errorf("keys in escrow with the label root: %q", got)
@@ -283,15 +333,18 @@ func TestRequest(t *testing.T) {
 			[]string{"Keys in all slots | As crypto officer: nina |", "!Keys in slot", "!more"}},
 		{"account for one slot", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"vault"}}}},
 			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
-		{"policy", &fsm.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
+		{"policy", &fsm.RemovePolicy{Act: "certificate.issue"},
+			[]string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
 		{"another owner of a file", &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Owner: "carl"}}},
 			[]string{"Keys in slot ca | As application: ejbca | Gets the authentication code on every node", "other settings"}},
 		{"mode", &fsm.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: fsm.Manual},
 			[]string{"Keys in slot ca | Anyone who knows the authentication code on node1 |"}},
-		{"release", &fsm.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
+		{"release", &fsm.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}},
+			[]string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
 		{"rename", &fsm.BeginAct{Act: "key.rename", Slot: "ca", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"}), Renamed: fsm.KeyNames{Label: "tls"}},
 			[]string{"Key root in slot ca | As client: tls-only (until 2031-01-01) |"}},
-		{"card", &fsm.PutBackupCard{Point: []byte{2}, Holder: "carl"}, []string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
+		{"card", &fsm.PutBackupCard{Point: []byte{2}, Holder: "carl"},
+			[]string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
 		{"recovery", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
 	} {
@@ -320,14 +373,24 @@ func request(t *testing.T, slot string, cmd fsm.Command) fsm.Approval {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fsm.Approval{Kind: cmd.Kind(), Act: cmd.Kind(), Slot: slot, Data: data, Node: "node1", Asker: fsm.Actor{Kind: fsm.ByAccount, Name: "sofie"}, Created: now}
+	return fsm.Approval{
+		Kind:    cmd.Kind(),
+		Act:     cmd.Kind(),
+		Slot:    slot,
+		Data:    data,
+		Node:    "node1",
+		Asker:   fsm.Actor{Kind: fsm.ByAccount, Name: "sofie"},
+		Created: now,
+	}
 }
 
 func TestRemovedSlot(t *testing.T) {
 	s := world(1)
-	s.Removed = map[string]fsm.Slot{"old@1": {Label: "old", Partition: fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
-		Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {Label: "root", Use: fsm.UseCA}},
-			Tokens: []fsm.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Manual, Level: 3}}}}}
+	s.Removed = map[string]fsm.Slot{
+		"old@1": {Label: "old", Partition: fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
+			Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {Label: "root", Use: fsm.UseCA}},
+				Tokens: []fsm.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Manual, Level: 3}}}},
+	}
 	m := Snapshot{State: s, Now: now}
 	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca",
 		"knows the authentication code on node9 (token 09) |")

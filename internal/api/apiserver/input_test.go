@@ -95,7 +95,8 @@ func (f *fixture) testBadBodies(t *testing.T) {
 
 		bodies := map[string]string{
 			"truncated": `{"code": "` + secret, "two values": `{} {}`, "not JSON": "code=" + secret, "binary": "\x00\xff" + secret,
-			"nested arrays": strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000), "nested objects": strings.Repeat(`{"a":`, 10_500) + "1" + strings.Repeat("}", 10_500),
+			"nested arrays":  strings.Repeat("[", 20_000) + strings.Repeat("]", 20_000),
+			"nested objects": strings.Repeat(`{"a":`, 10_500) + "1" + strings.Repeat("}", 10_500),
 		}
 
 		if !op.Lenient {

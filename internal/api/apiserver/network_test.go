@@ -62,7 +62,8 @@ func (f *fixture) testAuthentication(t *testing.T) {
 	}
 
 	// A token that is pasted where a name belongs is repeated neither in the response nor in the log.
-	if w := right.send(t, http.MethodGet, "/slots/"+token+"/sync", nil); w.Code != http.StatusNotFound || strings.Contains(w.Body.String(), token) || f.log.contains(token) {
+	if w := right.send(t, http.MethodGet, "/slots/"+token+"/sync", nil); w.Code != http.StatusNotFound ||
+		strings.Contains(w.Body.String(), token) || f.log.contains(token) {
 		t.Errorf("a token in the path: %d %s", w.Code, w.Body)
 	}
 }
@@ -146,7 +147,8 @@ func (f *fixture) testPendingToken(t *testing.T) {
 	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
 		t.Fatalf("the token is not listed as pending: %v", err)
 	}
-	w := caller{handler: f.server.SocketHandler()}.send(t, http.MethodPost, "/tokens/revoke", strings.NewReader(`{"id": "`+token.ID+`"}`), "Content-Type", api.JSON)
+	w := caller{handler: f.server.SocketHandler()}.send(t, http.MethodPost, "/tokens/revoke", strings.NewReader(`{"id": "`+token.ID+`"}`),
+		"Content-Type", api.JSON)
 	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != fsm.ApprovalWithdrawn {
 		t.Errorf("%d %s; the request is %s", w.Code, w.Body, state)
 	}

@@ -303,7 +303,15 @@ func TestSize(t *testing.T) {
 	for i := range 5000 {
 		fp := fmt.Sprintf("%064x", i)
 		for node := range w.nodes {
-			w.s.Keys["root"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Class: fsm.PrivateKey, Type: "EC P-256", ID: fp[44:], Label: fp[54:], Stored: fp[32:], Since: w.now}
+			w.s.Keys["root"][node].Keys[fp] = fsm.Held{
+				Fingerprint: fp,
+				Class:       fsm.PrivateKey,
+				Type:        "EC P-256",
+				ID:          fp[44:],
+				Label:       fp[54:],
+				Stored:      fp[32:],
+				Since:       w.now,
+			}
 		}
 	}
 

@@ -169,12 +169,25 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 
 	w.tick()
 	w.files++
-	m := backup.Manifest{ID: fmt.Sprint(w.files), Node: n.name, Created: w.now.Add(n.skew), Index: w.s.Index, Domain: w.s.Backup.Code.Digest(), Lock: w.s.Backup.Code.Lock}
+	m := backup.Manifest{
+		ID:      fmt.Sprint(w.files),
+		Node:    n.name,
+		Created: w.now.Add(n.skew),
+		Index:   w.s.Index,
+		Domain:  w.s.Backup.Code.Digest(),
+		Lock:    w.s.Backup.Code.Lock,
+	}
 	if w.s.Backup.Cards.Need > 0 {
 		m.Lock = w.s.Backup.Cards.Lock
 	}
 
-	c := content{opens: w.s.Backup.Code.Owner == fsm.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
+	c := content{
+		opens:   w.s.Backup.Code.Owner == fsm.CertificateHash(w.s.Cluster.Owner),
+		secrets: w.secrets,
+		guards:  w.guards,
+		codes:   w.codes[n.name],
+		keys:    map[slotKey]string{},
+	}
 	c.index = m.Index
 	if c.opens {
 		m.Vouch = []byte{1}

@@ -146,8 +146,8 @@ func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	case k.Uploaded:
 		return RestoreKey, "It is in the uploaded backup."
 	case k.Stored != "":
-		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open %s, which the lost cluster stored in %s. A later backup of that node may have it, too.",
-			file, destination)
+		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open %s, which the lost cluster stored in %s. "+
+			"A later backup of that node may have it, too.", file, destination)
 	case k.Bound:
 		return VendorBackup, "Keyferry could not copy it from its HSM, so it is in no backup of Keyferry. Restore it with the tools of the HSM."
 	case k.Latest.Node != "" && k.Latest.Node != f.after.From:

@@ -121,7 +121,10 @@ func gaps(s *fsm.State, c backups.Coverage) (rows []Row) {
 	}
 
 	if len(lasting) > 0 && len(s.Backup.Earlier) > 0 {
-		rows = append(rows, Row{Name: "Earlier backups", Text: "They may have these keys, and need the recovery code and cards of their time. Keep the earlier sheet."})
+		rows = append(rows, Row{
+			Name: "Earlier backups",
+			Text: "They may have these keys, and need the recovery code and cards of their time. Keep the earlier sheet.",
+		})
 	}
 
 	for _, slot := range sorted(pending) {

@@ -223,7 +223,8 @@ func TestUnreadable(t *testing.T) {
 	t.Parallel()
 	readers, c, r := inserted(t)
 	readers.Insert(t, 1, pivcard.NewOtherCard(t))
-	if cards := look(t, readers.Config(t)); len(cards) != 2 || cards[0].Unreadable || !cards[1].Unreadable || cards[1].State == "" || cards[1].Reader != pivcard.ReaderName(1) {
+	if cards := look(t, readers.Config(t)); len(cards) != 2 || cards[0].Unreadable || !cards[1].Unreadable ||
+		cards[1].State == "" || cards[1].Reader != pivcard.ReaderName(1) {
 		t.Errorf("the cards are %+v", cards)
 	}
 	want(t, "the other card", answer(t, r, c.Point(), pin), "", "")
@@ -474,7 +475,8 @@ func TestChangeAtPINPad(t *testing.T) {
 	cfg := soft.Config()
 	cfg.Module = filepath.Join(t.TempDir(), "pad.so")
 	if out, err := exec.CommandContext(t.Context(), hsmtest.Tool(t, "gcc"), "-shared", "-fPIC", "-Wall", "-Wextra", "-Werror", "-I/usr/include/p11-kit-1",
-		fmt.Sprintf("-DBEHIND=%q", soft.Module), fmt.Sprintf("-DOLD_PIN=%q", pin), fmt.Sprintf("-DNEW_PIN=%q", newPIN), "-o", cfg.Module, "testdata/pad.c", "-ldl").CombinedOutput(); err != nil {
+		fmt.Sprintf("-DBEHIND=%q", soft.Module), fmt.Sprintf("-DOLD_PIN=%q", pin), fmt.Sprintf("-DNEW_PIN=%q", newPIN), "-o", cfg.Module, "testdata/pad.c", "-ldl").
+		CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	want(t, "the change", change(t, cardworker.New(cfg), cardworker.ID(look(t, cfg)[0]), "", ""), "", "")

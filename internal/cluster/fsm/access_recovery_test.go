@@ -82,7 +82,8 @@ func TestNoTokenPassesForAnother(t *testing.T) {
 
 	continued := play(t, rootInEscrow(t, Manual, Auditor), rootLeaves, his("root", "100"))
 	wantRefusal(t, continued, step{"node1", carl, recoveryInto("root")}, "outside")
-	s := play(t, beforeLasting(rootInEscrow(t, Manual, Auditor)), rootLeaves, his("root", "100"), step{"node1", daemon1, &ReportKeys{Slot: "root", Complete: true}}, rootLeaves)
+	s := play(t, beforeLasting(rootInEscrow(t, Manual, Auditor)), rootLeaves, his("root", "100"),
+		step{"node1", daemon1, &ReportKeys{Slot: "root", Complete: true}}, rootLeaves)
 	take := takingOver(s, "root", "100", Manual)
 	take.From = List[string]{}
 	if s = play(t, s, step{"node1", carl, take}, his("root", "100")); s.knows(s.Slots["root"], "key-1") {
@@ -115,7 +116,8 @@ func TestOutdatedCommandFails(t *testing.T) {
 	}
 	manual := app("ca", "root")
 	manual.App.Delivery.Manual = true
-	s := play(t, rootSlot(t, Manual), step{"node1", anna, app("ca", "root")}, step{"node1", anna, &SetPolicy{Act: appPut, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, manual))
+	s := play(t, rootSlot(t, Manual), step{"node1", anna, app("ca", "root")},
+		step{"node1", anna, &SetPolicy{Act: appPut, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, manual))
 	s = play(t, unruled(t, s, step{"node1", anna, app("other", "root")}), approves("audrey", "a", "node1", anna, manual))
 	if a := s.Approvals["a"]; a.State != ApprovalFailed || a.Reason != "request-outdated" || s.Apps["ca"].Delivery.Manual {
 		t.Errorf("the request is %s: %s", a.State, a.Result)

@@ -51,7 +51,8 @@ func TestCompareMissesNothing(t *testing.T) {
 				slot.Label = label
 				was := s.accessInputs()
 				is := next.accessInputs()
-				want = append(want, access.Widened(append(was.holderGrants(old, nil), was.placeGrants(old)...), append(is.holderGrants(slot, nil), is.placeGrants(slot)...))...)
+				want = append(want, access.Widened(append(was.holderGrants(old, nil), was.placeGrants(old)...),
+					append(is.holderGrants(slot, nil), is.placeGrants(slot)...))...)
 			}
 		}
 

@@ -230,12 +230,15 @@ func TestAPITokenEnds(t *testing.T) {
 		steps []step
 		all   bool
 	}{
-		"revoked by its owner":   {[]step{{"node2", carl, revoke}}, false},
-		"revoked by itself":      {[]step{{"node2", carlsToken, revoke}}, false},
-		"revoked by an officer":  {[]step{{"node2", anna, revoke}}, false},
-		"revoked at a console":   {[]step{{"node2", console, revoke}}, false},
-		"its slot is forgotten":  {[]step{{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1"}}, {"node1", anna, &ForgetSlot{Slot: "payments"}}}, false},
-		"disabled and enabled":   {[]step{{"node1", anna, &PutAccount{Name: "carl", Roles: roles, Disabled: true}}, {"node1", anna, &PutAccount{Name: "carl", Roles: roles}}}, true},
+		"revoked by its owner":  {[]step{{"node2", carl, revoke}}, false},
+		"revoked by itself":     {[]step{{"node2", carlsToken, revoke}}, false},
+		"revoked by an officer": {[]step{{"node2", anna, revoke}}, false},
+		"revoked at a console":  {[]step{{"node2", console, revoke}}, false},
+		"its slot is forgotten": {[]step{{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1"}}, {"node1", anna, &ForgetSlot{Slot: "payments"}}}, false},
+		"disabled and enabled": {[]step{
+			{"node1", anna, &PutAccount{Name: "carl", Roles: roles, Disabled: true}},
+			{"node1", anna, &PutAccount{Name: "carl", Roles: roles}},
+		}, true},
 		"reset":                  {[]step{{"node1", anna, &ResetPassword{Name: "carl", Hash: testHash}}, {"node1", carl, &SetPassword{Hash: testHash}}}, true},
 		"removed and made again": {[]step{{"node1", anna, &RemoveAccount{Name: "carl"}}, person("carl", roles...)}, true},
 		"a node is stolen":       {[]step{{"node1", anna, &RemoveNode{Node: "node3", Stolen: true}}}, true},
@@ -263,7 +266,10 @@ func TestAPITokenEnds(t *testing.T) {
 			}
 
 			wantRefusal(t, s, step{"node1", carlsToken, openSlot("payments")}, "api-token-revoked")
-			for _, end := range []step{{"node1", carlsToken, &EndAct{ID: "open", Result: Done}}, {"node1", daemon1, &RecordAct{Actor: carlsToken, End: &EndAct{ID: "open", Result: Done}}}} {
+			for _, end := range []step{
+				{"node1", carlsToken, &EndAct{ID: "open", Result: Done}},
+				{"node1", daemon1, &RecordAct{Actor: carlsToken, End: &EndAct{ID: "open", Result: Done}}},
+			} {
 				if ended := play(t, s, end); ended.Audit[len(ended.Audit)-1].Actor != carlsToken {
 					t.Errorf("the end of the act does not name the token: %+v", ended.Audit[len(ended.Audit)-1])
 				}
@@ -291,7 +297,8 @@ func TestAPITokenEnds(t *testing.T) {
 	})
 
 	t.Run("not with a new password", func(t *testing.T) {
-		withAPIToken(t, step{"node1", carl, &SetPassword{Hash: testHash}}, step{"node1", carl, &EndSessions{Name: "carl"}}, step{"node1", carlsToken, openSlot("payments")})
+		withAPIToken(t, step{"node1", carl, &SetPassword{Hash: testHash}}, step{"node1", carl, &EndSessions{Name: "carl"}},
+			step{"node1", carlsToken, openSlot("payments")})
 	})
 }
 

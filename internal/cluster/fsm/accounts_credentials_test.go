@@ -22,8 +22,9 @@ func TestOthersCertificatesEndWithTheRole(t *testing.T) {
 		before []step
 		last   Command
 	}{
-		"a role":    {"paul", []step{{"node1", anna, policy}}, &PutAccount{Name: "paul", Roles: auditor}},
-		"enabled":   {"otmar", []step{{"node1", anna, policy}, {"node1", anna, &AddCertificate{Name: "otmar", Certificate: testCertificate(9)}}}, &PutAccount{Name: "otmar", Roles: auditor}},
+		"a role": {"paul", []step{{"node1", anna, policy}}, &PutAccount{Name: "paul", Roles: auditor}},
+		"enabled": {"otmar", []step{{"node1", anna, policy}, {"node1", anna, &AddCertificate{Name: "otmar", Certificate: testCertificate(9)}}},
+			&PutAccount{Name: "otmar", Roles: auditor}},
 		"no policy": {"paul", []step{{"node1", anna, &PutAccount{Name: "paul", Roles: auditor}}}, policy},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -35,7 +35,8 @@ func newDevice(name string) *device {
 func (d *device) passkey() Passkey { return Passkey{ID: []byte(d.name), Key: d.cose, Name: d.name} }
 
 func (d *device) signature(challenge []byte) *Signature {
-	client := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) + `","origin":"https://node3.pki.example","crossOrigin":false}`
+	client := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) +
+		`","origin":"https://node3.pki.example","crossOrigin":false}`
 	domain := sha256.Sum256([]byte("pki.example"))
 	hash := sha256.Sum256([]byte(client))
 	data := binary.BigEndian.AppendUint32(append(domain[:], d.flags), d.count)
@@ -77,7 +78,8 @@ func TestSignedApprovals(t *testing.T) {
 	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: vera.passkey()}})
 	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
 	few := play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
-	if a := few.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-passkeys" || !strings.HasPrefix(a.Result, "1 other account with the role auditor") {
+	if a := few.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-passkeys" ||
+		!strings.HasPrefix(a.Result, "1 other account with the role auditor") {
 		t.Fatalf("a policy that nobody can satisfy: %+v", a)
 	}
 
@@ -176,8 +178,16 @@ func TestPasskeysThatSign(t *testing.T) {
 	challenge := digest([]byte("a request"))
 	for _, d := range []*device{
 		newDevice("EdDSA"),
-		{name: "ES256", cose: slices.Concat(coseP256, point[1:33], coseY, point[33:]), sign: func(data []byte) []byte { return signs(ecdsa.SignASN1(rand.Reader, ec, digest(data))) }},
-		{name: "RS256", cose: slices.Concat(coseRSA, rs.N.Bytes(), coseF4), sign: func(data []byte) []byte { return signs(rsa.SignPKCS1v15(rand.Reader, rs, 5, digest(data))) }},
+		{
+			name: "ES256",
+			cose: slices.Concat(coseP256, point[1:33], coseY, point[33:]),
+			sign: func(data []byte) []byte { return signs(ecdsa.SignASN1(rand.Reader, ec, digest(data))) },
+		},
+		{
+			name: "RS256",
+			cose: slices.Concat(coseRSA, rs.N.Bytes(), coseF4),
+			sign: func(data []byte) []byte { return signs(rsa.SignPKCS1v15(rand.Reader, rs, 5, digest(data))) },
+		},
 	} {
 		d.flags = userPresent | userVerified
 		d.count = 7

@@ -16,7 +16,13 @@ func testRecoveryCode(name, replaces string) *SetRecoveryCode {
 	if replaces != "" {
 		replaces = testRecoveryCode(replaces, "").digest()
 	}
-	return &SetRecoveryCode{Public: public, Owner: CertificateHash(identityOf("owner").Raw), Vouch: make([]byte, 32), Replaces: replaces, Lock: []byte(`{"of":"` + name + `"}`)}
+	return &SetRecoveryCode{
+		Public:   public,
+		Owner:    CertificateHash(identityOf("owner").Raw),
+		Vouch:    make([]byte, 32),
+		Replaces: replaces,
+		Lock:     []byte(`{"of":"` + name + `"}`),
+	}
 }
 
 func (c *SetRecoveryCode) digest() string { return RecoveryCode{Public: c.Public}.Digest() }
@@ -112,14 +118,16 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if !bytes.Equal(s.Cluster.Owner, r.Owner) || len(s.Cluster.Former) != 1 || s.Cluster.Generation != r.Generation || s.Cluster.ID != lost.Cluster.ID {
 		t.Errorf("the cluster is %+v", s.Cluster)
 	}
-	if b := s.Backup; b.Code.Owner != CertificateHash(r.Owner) || !bytes.Equal(b.Code.Vouch, r.Vouch) || b.Code.Digest() != lost.Backup.Code.Digest() || len(b.Runs) > 0 {
+	if b := s.Backup; b.Code.Owner != CertificateHash(r.Owner) || !bytes.Equal(b.Code.Vouch, r.Vouch) ||
+		b.Code.Digest() != lost.Backup.Code.Digest() || len(b.Runs) > 0 {
 		t.Errorf("of backups is known: %+v", b)
 	}
 
 	if len(s.Slots) != 2 || len(s.Slots["payments"].Seats) > 0 || s.Slots["other"].RotateEvery != 31 || len(s.Keys) > 0 || len(s.Invites) > 0 {
 		t.Errorf("slots: %+v, keys: %v, invitations: %v", s.Slots, s.Keys, s.Invites)
 	}
-	if s.Accounts["anna"].Disabled || !s.Accounts["carl"].Disabled || !s.Accounts["olga"].Disabled || !slices.Equal(s.Accounts["carl"].Roles[0].Slots, []string{"other"}) {
+	if s.Accounts["anna"].Disabled || !s.Accounts["carl"].Disabled || !s.Accounts["olga"].Disabled ||
+		!slices.Equal(s.Accounts["carl"].Roles[0].Slots, []string{"other"}) {
 		t.Errorf("accounts: %+v", s.Accounts)
 	}
 	if got := s.StillClosed(); !slices.Equal(got, []string{"carl", "olga"}) {
@@ -149,7 +157,8 @@ func TestRestoreOnSameHSM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(next.Slots["payments"].Seats) != 1 || len(next.Keys["payments"]["node1"].Keys) != 1 || !bytes.Equal(next.Cluster.Owner, s.Cluster.Owner) || !next.Nodes["node1"].Joined.Equal(s.Nodes["node1"].Joined) {
+	if len(next.Slots["payments"].Seats) != 1 || len(next.Keys["payments"]["node1"].Keys) != 1 ||
+		!bytes.Equal(next.Cluster.Owner, s.Cluster.Owner) || !next.Nodes["node1"].Joined.Equal(s.Nodes["node1"].Joined) {
 		t.Errorf("slots: %+v", next.Slots)
 	}
 	if got := next.StillClosed(); !slices.Equal(got, []string{"carl"}) {

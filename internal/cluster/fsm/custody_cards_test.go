@@ -36,7 +36,12 @@ func onCards(t *testing.T) (*State, Split) {
 }
 
 func spareOf(name string, card, beside byte, p Split) step {
-	return step{"node1", as(name), &AddCustodianCard{Account: name, Point: testCard(card), Beside: testCard(beside), Copies: []CopiedShare{{"payments", p.ID, []byte{2}}}}}
+	return step{"node1", as(name), &AddCustodianCard{
+		Account: name,
+		Point:   testCard(card),
+		Beside:  testCard(beside),
+		Copies:  []CopiedShare{{"payments", p.ID, []byte{2}}},
+	}}
 }
 
 func wantCards(t *testing.T, s *State, live int, stray ...byte) {
@@ -79,12 +84,13 @@ func TestCardsRefused(t *testing.T) {
 		step
 		reason string
 	}{
-		"a card for somebody else":             {step{"node1", anna, &AddCustodianCard{Account: "emil", Point: testCard(9)}}, "not-own"},
-		"another's card":                       {addsCard("emil", 2), "card-registered"},
-		"another's lost card":                  {addsCard("emil", 3), "card-of-another"},
-		"a second card without the first":      {addsCard("clara", 9), "custodian-cards-changed"},
-		"a second card beside another's":       {spareOf("clara", 9, 1, p), "custodian-cards-changed"},
-		"a spare without the shares":           {step{"node1", as("clara"), &AddCustodianCard{Account: "clara", Point: testCard(9), Beside: testCard(2)}}, "custodian-cards-changed"},
+		"a card for somebody else":        {step{"node1", anna, &AddCustodianCard{Account: "emil", Point: testCard(9)}}, "not-own"},
+		"another's card":                  {addsCard("emil", 2), "card-registered"},
+		"another's lost card":             {addsCard("emil", 3), "card-of-another"},
+		"a second card without the first": {addsCard("clara", 9), "custodian-cards-changed"},
+		"a second card beside another's":  {spareOf("clara", 9, 1, p), "custodian-cards-changed"},
+		"a spare without the shares": {step{"node1", as("clara"), &AddCustodianCard{Account: "clara", Point: testCard(9), Beside: testCard(2)}},
+			"custodian-cards-changed"},
 		"a spare with an old share":            {spareOf("clara", 9, 2, Split{ID: "split-0"}), "custodian-cards-changed"},
 		"removing another's card":              {step{"node1", as("clara"), &RemoveCustodianCard{Account: "berta", Point: testCard(1)}}, "no-role"},
 		"a hand-over by its holder":            {step{"node1", as("clara"), &HandOverCard{Point: testCard(2), Account: "emil"}}, "no-role"},
@@ -168,7 +174,8 @@ func TestLostCard(t *testing.T) {
 func TestHandOverCard(t *testing.T) {
 	s, p := onCards(t)
 	s = play(t, s, spareOf("berta", 4, 1, p), step{"node1", anna, &PutBackupCard{Point: testCard(1), Holder: "Berta"}})
-	if err := s.Refuses(&HandOverCard{Point: testCard(1), From: "berta", Account: "emil"}, anna, "node1"); err == nil || AsError(err).Reason != "card-for-backups" {
+	if err := s.Refuses(&HandOverCard{Point: testCard(1), From: "berta", Account: "emil"}, anna, "node1"); err == nil ||
+		AsError(err).Reason != "card-for-backups" {
 		t.Errorf("without its new holder for backups: %v", err)
 	}
 
@@ -178,7 +185,8 @@ func TestHandOverCard(t *testing.T) {
 	if !slices.Equal(p.Holders(), []string{"clara", "dora", "emil"}) || s.Backup.Cards.Known[0].Holder != "Emil" || s.Holds("payments", "berta", p) == nil {
 		t.Errorf("custodians %v, holder for backups %s", p.Holders(), s.Backup.Cards.Known[0].Holder)
 	}
-	if _, err := try(t, s, step{"node1", anna, &HandOverCard{Point: testCard(4), From: "berta", Account: "anna"}}); err == nil || AsError(err).Reason != "card-is-a-copy" {
+	if _, err := try(t, s, step{"node1", anna, &HandOverCard{Point: testCard(4), From: "berta", Account: "anna"}}); err == nil ||
+		AsError(err).Reason != "card-is-a-copy" {
 		t.Errorf("the spare goes to a third person: %v", err)
 	}
 

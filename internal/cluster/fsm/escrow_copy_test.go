@@ -10,7 +10,15 @@ import (
 
 // taking is the act by which a key of slot "payments" is taken into escrow for master-1.
 func taking(id, key string) *BeginAct {
-	return &BeginAct{ID: id, Act: escrowTake, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: key, Label: key}), Escrow: "master-1"}
+	return &BeginAct{
+		ID:         id,
+		Act:        escrowTake,
+		Object:     "slot/payments",
+		Slot:       "payments",
+		Permission: MayManageKeys,
+		Keys:       ListOf(ActKey{Fingerprint: key, Label: key}),
+		Escrow:     "master-1",
+	}
 }
 
 // escrowAll sets the fields of escrow that history leaves empty.
@@ -104,23 +112,25 @@ func TestVerifiedCopies(t *testing.T) {
 		waiting string // the replacement
 		trail   string
 	}{
-		"just listed":                   {"1 lists a", "a", EscrowUnverified, "", ""},
-		"another node's word":           {"1 lists a, 2 passes a, 2 passes a, !1 lists b", "a", EscrowVerified, "", "done"},
-		"no master escrow key":          {"1 lists a, 1 passes a, 3 passes a, 3 fails a", "a", EscrowUnverified, "", ""},
-		"a token that waits":            {"3 holds, 3 waits, 2 lists a, 2 passes a, 3 fails a", "a", EscrowSelfVerified, "", "done"},
-		"its own word, alone":           {"2 lists a, 2 passes a, 2 fails a, !2 lists b", "a", EscrowSelfVerified, "", "done"},
-		"its own word, not alone":       {"1 holds, 1 lists a, 1 passes a, !1 lists b", "a", EscrowUnverified, "", ""},
-		"another node gets the key":     {"2 lists a, 2 passes a, 3 holds", "a", EscrowUnverified, "", "done"},
-		"its own word against another":  {"1 holds, 1 lists a, 1 passes a, 2 fails a, 2 fails a", "a", EscrowFailed, "", "failed"},
-		"a failure outlasts the key":    {"1 holds, 1 lists a, 1 passes a, 2 fails a, 2 loses", "a", EscrowFailed, "", "failed"},
-		"a failure taken back":          {"1 lists a, 2 fails a, 2 passes a, 2 fails a", "a", EscrowVerified, "", "failed done"},
-		"failed everywhere":             {"1 lists a, 2 fails a, 2 lists b, 2 passes b", "b", EscrowSelfVerified, "", "failed done"},
-		"a word on the copy before":     {"1 lists a, 2 fails a, 1 lists b, 2 passes a", "b", EscrowUnverified, "", "failed"},
-		"a lie about a verified copy":   {"3 holds, 1 lists a, 2 passes a, 3 fails a, 2 fails a, !1 lists b", "a", EscrowVerified, "", "done"},
-		"a lie before the truth":        {"1 holds, 3 holds, 2 lists a, 1 fails a, 1 lists b, 1 passes b, 3 passes a", "a", EscrowVerified, "", "failed done done"},
-		"a lie about the only word":     {"2 lists a, 2 passes a, 1 holds, 1 fails a, 1 lists b, 1 passes b, 2 loses, 1 passes b", "a", EscrowFailed, "b", "done failed"},
-		"a replacement that fails":      {"1 holds, 2 lists a, 2 passes a, 1 fails a, 1 lists b, 1 passes b, 2 fails b", "a", EscrowFailed, "b", "failed failed"},
-		"a replacement that is good":    {"1 holds, 3 holds, 1 lists a, 1 passes a, 2 fails a, 2 lists b, 2 passes b, 3 passes b", "b", EscrowVerified, "", "failed done done"},
+		"just listed":                  {"1 lists a", "a", EscrowUnverified, "", ""},
+		"another node's word":          {"1 lists a, 2 passes a, 2 passes a, !1 lists b", "a", EscrowVerified, "", "done"},
+		"no master escrow key":         {"1 lists a, 1 passes a, 3 passes a, 3 fails a", "a", EscrowUnverified, "", ""},
+		"a token that waits":           {"3 holds, 3 waits, 2 lists a, 2 passes a, 3 fails a", "a", EscrowSelfVerified, "", "done"},
+		"its own word, alone":          {"2 lists a, 2 passes a, 2 fails a, !2 lists b", "a", EscrowSelfVerified, "", "done"},
+		"its own word, not alone":      {"1 holds, 1 lists a, 1 passes a, !1 lists b", "a", EscrowUnverified, "", ""},
+		"another node gets the key":    {"2 lists a, 2 passes a, 3 holds", "a", EscrowUnverified, "", "done"},
+		"its own word against another": {"1 holds, 1 lists a, 1 passes a, 2 fails a, 2 fails a", "a", EscrowFailed, "", "failed"},
+		"a failure outlasts the key":   {"1 holds, 1 lists a, 1 passes a, 2 fails a, 2 loses", "a", EscrowFailed, "", "failed"},
+		"a failure taken back":         {"1 lists a, 2 fails a, 2 passes a, 2 fails a", "a", EscrowVerified, "", "failed done"},
+		"failed everywhere":            {"1 lists a, 2 fails a, 2 lists b, 2 passes b", "b", EscrowSelfVerified, "", "failed done"},
+		"a word on the copy before":    {"1 lists a, 2 fails a, 1 lists b, 2 passes a", "b", EscrowUnverified, "", "failed"},
+		"a lie about a verified copy":  {"3 holds, 1 lists a, 2 passes a, 3 fails a, 2 fails a, !1 lists b", "a", EscrowVerified, "", "done"},
+		"a lie before the truth":       {"1 holds, 3 holds, 2 lists a, 1 fails a, 1 lists b, 1 passes b, 3 passes a", "a", EscrowVerified, "", "failed done done"},
+		"a lie about the only word": {"2 lists a, 2 passes a, 1 holds, 1 fails a, 1 lists b, 1 passes b, 2 loses, 1 passes b", "a",
+			EscrowFailed, "b", "done failed"},
+		"a replacement that fails": {"1 holds, 2 lists a, 2 passes a, 1 fails a, 1 lists b, 1 passes b, 2 fails b", "a", EscrowFailed, "b", "failed failed"},
+		"a replacement that is good": {"1 holds, 3 holds, 1 lists a, 1 passes a, 2 fails a, 2 lists b, 2 passes b, 3 passes b", "b", EscrowVerified,
+			"", "failed done done"},
 		"the last node agrees":          {"3 holds, 1 lists a, 2 fails a, 2 lists b, 3 fails a", "b", EscrowUnverified, "", "failed failed done"},
 		"a lie, and another master key": {"3 holds, 1 lists a, 3 fails a, 3 switches, !1 lists b", "a", EscrowFailed, "", "failed"},
 	} {

@@ -15,12 +15,23 @@ var masterPoint = []byte("\x04" + strings.Repeat("m", pointP521-1))
 func testEscrowed(key, master string) *PutEscrowed {
 	blob := []byte("wrapped " + key)
 	sum := sha256.Sum256(blob)
-	return &PutEscrowed{Key: key, Escrowed: Escrowed{Slot: "payments", Label: key, Type: "EC P-256", Use: UseOther, Master: master, SHA256: hex.EncodeToString(sum[:]), Wrapped: blob}}
+	return &PutEscrowed{
+		Key:      key,
+		Escrowed: Escrowed{Slot: "payments", Label: key, Type: "EC P-256", Use: UseOther, Master: master, SHA256: hex.EncodeToString(sum[:]), Wrapped: blob},
+	}
 }
 
 // recovery is the act by which a key comes back to slot "payments" of node1.
 func recovery(id, key string) *BeginAct {
-	return &BeginAct{ID: id, Act: escrowRecover, Object: "slot/payments", Slot: "payments", Permission: MayRecover, Keys: ListOf(ActKey{Fingerprint: key, Label: key}), Nodes: ListOf("node1")}
+	return &BeginAct{
+		ID:         id,
+		Act:        escrowRecover,
+		Object:     "slot/payments",
+		Slot:       "payments",
+		Permission: MayRecover,
+		Keys:       ListOf(ActKey{Fingerprint: key, Label: key}),
+		Nodes:      ListOf("node1"),
+	}
 }
 
 // escrowHistory has two master escrow keys in slot "vault" of node2, a key in escrow, and its recovery, which vera has approved.
@@ -67,7 +78,8 @@ func TestEscrow(t *testing.T) {
 	unruled.Policies = without(s.Policies, escrowRecover)
 	few := *s
 	few.Policies = with(s.Policies, escrowRecover, Policy{Act: escrowRecover, Needs: 9, Role: Auditor})
-	back := play(t, s, step{"node1", anna, taking("act-9", "key-9")}, step{"node1", anna, testEscrowed("key-9", "master-1")}, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-9")}}},
+	back := play(t, s, step{"node1", anna, taking("act-9", "key-9")}, step{"node1", anna, testEscrowed("key-9", "master-1")},
+		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-9")}}},
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-9"}}})
 	back.Policies = with(s.Policies, keysRestore, Policy{Act: keysRestore, Needs: 2, Role: Auditor})
 	level := func(slot, node, serial string, level int) *State {
@@ -96,27 +108,38 @@ func TestEscrow(t *testing.T) {
 			p.Receivers = []string{"node2"}
 			return p
 		}()}}, "not approved"},
-		"no act":                          {s, step{"node1", anna, pack("key-2", "payments", "act-none")}, "not approved"},
-		"the same approval again":         {s, step{"node1", anna, recovery("act-again", "key-2")}, "needs the approval of 1 person"},
-		"a recovery without a policy":     {&unruled, step{"node1", anna, recovery("act-5", "key-2")}, "alone"},
-		"a request without a policy":      {&unruled, asks("approval-5", "node1", anna, recovery("act-5", "key-2")), "alone"},
-		"too few people":                  {few.self(), step{"node1", anna, recovery("act-5", "key-2")}, "9 other people with the role auditor must approve this"},
-		"a key that is not in escrow":     {s, step{"node1", anna, recovery("act-5", "key-1")}, "not in escrow"},
-		"a key that was deleted there":    {back.self(), step{"node1", anna, recovery("act-5", "key-9")}, "needs the approval of 2 people"},
-		"a policy on packages":            {&packaged, step{"node1", anna, recovery("act-5", "key-2")}, "needs the approval of 2 people"},
-		"a request under another label":   {s, asks("approval-5", "node1", anna, misnamed), "not in escrow"},
-		"a node recovers":                 {s, step{"node1", daemon1, recovery("act-5", "key-2")}, "not allowed"},
-		"the master key destroyed":        {s, step{"node2", anna, &DestroyKey{Slot: "vault", Key: "master-1", Label: "ca-2026"}}, "1 key in escrow needs the master escrow key \"master-1\": key-2"},
-		"the master key removed":          {s, step{"node2", anna, &BeginAct{ID: "act-6", Act: keyRemoveHere, Object: "slot/vault", Slot: "vault", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "master-1", Label: ""})}}, "1 key in escrow needs"},
+		"no act":                        {s, step{"node1", anna, pack("key-2", "payments", "act-none")}, "not approved"},
+		"the same approval again":       {s, step{"node1", anna, recovery("act-again", "key-2")}, "needs the approval of 1 person"},
+		"a recovery without a policy":   {&unruled, step{"node1", anna, recovery("act-5", "key-2")}, "alone"},
+		"a request without a policy":    {&unruled, asks("approval-5", "node1", anna, recovery("act-5", "key-2")), "alone"},
+		"too few people":                {few.self(), step{"node1", anna, recovery("act-5", "key-2")}, "9 other people with the role auditor must approve this"},
+		"a key that is not in escrow":   {s, step{"node1", anna, recovery("act-5", "key-1")}, "not in escrow"},
+		"a key that was deleted there":  {back.self(), step{"node1", anna, recovery("act-5", "key-9")}, "needs the approval of 2 people"},
+		"a policy on packages":          {&packaged, step{"node1", anna, recovery("act-5", "key-2")}, "needs the approval of 2 people"},
+		"a request under another label": {s, asks("approval-5", "node1", anna, misnamed), "not in escrow"},
+		"a node recovers":               {s, step{"node1", daemon1, recovery("act-5", "key-2")}, "not allowed"},
+		"the master key destroyed": {s, step{"node2", anna, &DestroyKey{Slot: "vault", Key: "master-1", Label: "ca-2026"}},
+			"1 key in escrow needs the master escrow key \"master-1\": key-2"},
+		"the master key removed": {s, step{"node2", anna, &BeginAct{
+			ID:         "act-6",
+			Act:        keyRemoveHere,
+			Object:     "slot/vault",
+			Slot:       "vault",
+			Permission: MayManageKeys,
+			Keys:       ListOf(ActKey{Fingerprint: "master-1", Label: ""}),
+		}}, "1 key in escrow needs"},
 		"the master key taken off":        {s, step{"node2", anna, &RemoveMaster{Key: "master-1"}}, "1 key in escrow needs"},
 		"a master key that nothing needs": {s, step{"node2", anna, &RemoveMaster{Key: "master-2"}}, ""},
-		"a slot that is for other keys":   {s, step{"node1", anna, &AddMaster{Key: "key-1", Slot: "payments", Label: "x", Public: masterPoint}}, "does not allow key escrow"},
+		"a slot that is for other keys": {s, step{"node1", anna, &AddMaster{Key: "key-1", Slot: "payments", Label: "x", Public: masterPoint}},
+			"does not allow key escrow"},
 		"such a slot as the default":      {s, step{"node1", anna, &SetEscrowSlot{Slot: "payments"}}, "does not allow key escrow"},
 		"a default slot of a lower level": {level("payments", "node2", "200", 3), step{"node1", anna, &SetEscrowSlot{Slot: "vault"}}, "security level is too low"},
 		"escrow at a lower level":         {level("payments", "node1", "100", 3), step{"node1", anna, testEscrowed("key-1", "master-1")}, "has a lower level (0)"},
-		"a copy replaced":                 {play(t, &unguarded, step{"node1", anna, taking("act-9", "key-2")}), step{"node1", anna, testEscrowed("key-2", "master-1")}, ""},
-		"a guarded copy replaced":         {&guarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, "a policy protects that copy"},
-		"a master key replaced":           {s, step{"node2", anna, &AddMaster{Key: "master-1", Slot: "vault", Label: "x", Public: masterPoint}}, "already the master escrow key"},
+		"a copy replaced": {play(t, &unguarded, step{"node1", anna, taking("act-9", "key-2")}),
+			step{"node1", anna, testEscrowed("key-2", "master-1")}, ""},
+		"a guarded copy replaced": {&guarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, "a policy protects that copy"},
+		"a master key replaced": {s, step{"node2", anna, &AddMaster{Key: "master-1", Slot: "vault", Label: "x", Public: masterPoint}},
+			"already the master escrow key"},
 		"escrow under a lost master key":  {forgotten, step{"node1", anna, testEscrowed("key-1", "master-1")}, "no node has the master escrow key"},
 		"escrow under another master key": {s, step{"node1", anna, testEscrowed("key-1", "master-2")}, "at the same moment"},
 	} {
@@ -132,7 +155,8 @@ func TestEscrow(t *testing.T) {
 	high := play(t, level("vault", "node2", "280", 3), step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}},
 		step{"node1", anna, taking("act-9", "key-1")}, step{"node1", anna, testEscrowed("key-1", "master-1")},
 		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 2}})
-	if _, err := try(t, high, step{"node1", anna, recovery("act-7", "key-1")}); !isCode(err, Conflict) || !strings.Contains(err.Error(), "never go to a lower level") {
+	if _, err := try(t, high, step{"node1", anna, recovery("act-7", "key-1")}); !isCode(err, Conflict) ||
+		!strings.Contains(err.Error(), "never go to a lower level") {
 		t.Errorf("a key of level 3 recovered to level 2: %v", err)
 	}
 }
@@ -219,7 +243,8 @@ func TestFormerMasterKeyGoesToClients(t *testing.T) {
 	client := testClient("build")
 	client.Keys = nil
 	for _, clients := range [][]step{nil, {{"node1", anna, &AddSigningClient{Client: client}}}} {
-		s := play(t, twoCopies(t), append(clients, person("otto", everyRole...), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: SecurityOfficer}})...)
+		s := play(t, twoCopies(t), append(clients, person("otto", everyRole...),
+			step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: SecurityOfficer}})...)
 		s.Escrow.Masters = map[string]MasterKey{"root": {Slot: "payments"}}
 		if needs := s.NeedsApproval(&RemoveMaster{Key: "root"}, anna, "node1", epoch); needs != (len(clients) > 0) {
 			t.Errorf("with %d clients, it needs approval: %t", len(clients), needs)

@@ -38,7 +38,8 @@ func (c *certifying) holds(certs ...string) {
 	c.certs = certs
 	h.Certs = NewCerts(digests)
 	h.Certificates = len(certs)
-	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}}, step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: done}})
+	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}},
+		step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: done}})
 }
 
 func (c *certifying) store(text string) {

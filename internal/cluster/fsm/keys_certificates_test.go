@@ -11,7 +11,15 @@ import (
 )
 
 func certificateAct(id, name, key, kind string) *BeginAct {
-	return &BeginAct{ID: id, Act: name, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: key}), Kinds: ListOf(kind)}
+	return &BeginAct{
+		ID:         id,
+		Act:        name,
+		Object:     "slot/payments",
+		Slot:       "payments",
+		Permission: MayManageKeys,
+		Keys:       ListOf(ActKey{Fingerprint: key}),
+		Kinds:      ListOf(kind),
+	}
 }
 
 func keeps(node, as, der, next string) step {
@@ -54,7 +62,8 @@ func TestCertificateRecords(t *testing.T) {
 
 	s = play(t, s, keeps("node1", KeptEarlier, "b", "a"), keeps("node1", KeptEarlier, "a", "0"))
 	for n := range 25 {
-		s = play(t, s, keeps("node2", KeptEarlier, fmt.Sprint(n), fmt.Sprint(n+1)), keeps("node2", KeptIssued, fmt.Sprint(n), ""), keeps("node2", KeptRequest, fmt.Sprint(n), ""))
+		s = play(t, s, keeps("node2", KeptEarlier, fmt.Sprint(n), fmt.Sprint(n+1)), keeps("node2", KeptIssued, fmt.Sprint(n), ""),
+			keeps("node2", KeptRequest, fmt.Sprint(n), ""))
 	}
 	if earlier := keptTexts(s, KeptEarlier); len(earlier) != 10 || earlier[0] != "a" || earlier[1] != "16" {
 		t.Errorf("earlier: %q", earlier)
@@ -63,7 +72,8 @@ func TestCertificateRecords(t *testing.T) {
 		t.Errorf("issued %q, request %q", issued, request)
 	}
 
-	restored, err := AfterRestore(s, Restoring{Generation: NewID(), Node: s.Nodes["node1"], Open: s.holders(SecurityOfficer)}, Meta{Time: epoch, Node: "node1", Actor: console})
+	restored, err := AfterRestore(s, Restoring{Generation: NewID(), Node: s.Nodes["node1"], Open: s.holders(SecurityOfficer)},
+		Meta{Time: epoch, Node: "node1", Actor: console})
 	if err != nil || len(restored.Certificates) != len(s.Certificates) {
 		t.Errorf("a restore loses records: %v", err)
 	}

@@ -17,7 +17,8 @@ func zones(t *testing.T, keys ...string) *State {
 	}
 	s := play(t, new(State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
 	s = play(t, s, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}, step{"node2", anna, &PutSeat{Slot: "zones", Seat: testSeat("200")}},
-		step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}}, step{"node1", anna, &SetSync{Slot: "zones", Sync: SyncPolicy{Mode: Automatic, Deletions: 10}}})
+		step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}},
+		step{"node1", anna, &SetSync{Slot: "zones", Sync: SyncPolicy{Mode: Automatic, Deletions: 10}}})
 	for _, node := range []string{"node1", "node2", "node3"} {
 		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: held, Complete: true}})
 	}
@@ -64,12 +65,14 @@ func TestDeletionFollows(t *testing.T) {
 
 	s = play(t, s, follows("node1", "ksk"))
 	d, ordered := s.Destruction("zones", "ksk")
-	if !ordered || d.DeletedOn != "node1" || !d.DeletedAt.Equal(gone.At) || !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) || len(s.Keys["zones"]["node1"].Gone) != 0 {
+	if !ordered || d.DeletedOn != "node1" || !d.DeletedAt.Equal(gone.At) || !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) ||
+		len(s.Keys["zones"]["node1"].Gone) != 0 {
 		t.Fatalf("ordered %v: %+v", ordered, d)
 	}
 
 	for _, node := range []string{"node2", "node3"} {
-		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
+		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}},
+			step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	}
 
 	if d, _ := s.Destruction("zones", "ksk"); d.Open() != 0 || len(s.Keys["zones"]["node2"].Gone) != 0 {
@@ -97,18 +100,24 @@ func TestDeletionStays(t *testing.T) {
 	}
 
 	for name, s := range map[string]*State{
-		"the node does not say that it was deleted": play(t, zones(t, "ksk"), step{"node1", daemon1, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
-		"the policy lets deletions stay":            play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic}), deletes("node1", "ksk")),
-		"the node takes no part":                    play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic, Nodes: []string{"node2", "node3"}, Deletions: 10}), deletes("node1", "ksk")),
-		"such keys do not travel by themselves":     play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic, Types: []string{"RSA"}, Deletions: 10}), deletes("node1", "ksk")),
-		"the policy is another one by now":          play(t, deleted, policy(SyncPolicy{Mode: Automatic}), policy(SyncPolicy{Mode: Automatic, Deletions: 10})),
-		"it was created again there":                play(t, deleted, put("node1", "ksk")),
-		"it was created again elsewhere":            play(t, deleted, step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}}}, put("node2", "ksk")),
-		"the node has another token":                play(t, deleted, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("101")}}),
-		"the slot was removed from the node":        play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}}),
-		"the slot was removed, and is back":         play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}}, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}),
-		"the node is not certain any more":          play(t, later(t, deleted, 10), step{"node1", daemon1, &FollowDeletion{Slot: "zones", Key: "ksk", Problem: "another key may be it"}}),
-		"somebody keeps it":                         play(t, deleted, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}),
+		"the node does not say that it was deleted": play(t, zones(t, "ksk"),
+			step{"node1", daemon1, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
+		"the policy lets deletions stay": play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic}), deletes("node1", "ksk")),
+		"the node takes no part": play(t, zones(t, "ksk"),
+			policy(SyncPolicy{Mode: Automatic, Nodes: []string{"node2", "node3"}, Deletions: 10}), deletes("node1", "ksk")),
+		"such keys do not travel by themselves": play(t, zones(t, "ksk"),
+			policy(SyncPolicy{Mode: Automatic, Types: []string{"RSA"}, Deletions: 10}), deletes("node1", "ksk")),
+		"the policy is another one by now": play(t, deleted, policy(SyncPolicy{Mode: Automatic}), policy(SyncPolicy{Mode: Automatic, Deletions: 10})),
+		"it was created again there":       play(t, deleted, put("node1", "ksk")),
+		"it was created again elsewhere": play(t, deleted,
+			step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}}}, put("node2", "ksk")),
+		"the node has another token":         play(t, deleted, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("101")}}),
+		"the slot was removed from the node": play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}}),
+		"the slot was removed, and is back": play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}},
+			step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}),
+		"the node is not certain any more": play(t, later(t, deleted, 10),
+			step{"node1", daemon1, &FollowDeletion{Slot: "zones", Key: "ksk", Problem: "another key may be it"}}),
+		"somebody keeps it": play(t, deleted, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}),
 	} {
 		s = later(t, s, 12)
 		for _, node := range []string{"node1", "node2", "node3"} {
@@ -132,7 +141,8 @@ func TestKeepKeys(t *testing.T) {
 		t.Errorf("it does not come back: %+v", inv)
 	}
 
-	guarded := play(t, deleted, person("vera", RoleGrant{Role: Auditor}), person("otto", RoleGrant{Role: SecurityOfficer}), step{"node1", anna, &SetPolicy{Act: "keys.restore", Needs: 1, Role: Auditor}})
+	guarded := play(t, deleted, person("vera", RoleGrant{Role: Auditor}), person("otto", RoleGrant{Role: SecurityOfficer}),
+		step{"node1", anna, &SetPolicy{Act: "keys.restore", Needs: 1, Role: Auditor}})
 	inv = play(t, guarded, keep).Keys["zones"]["node1"]
 	if _, released := inv.Released["ksk"]; released || len(inv.Gone) != 1 || !inv.Gone["ksk"].Due.IsZero() {
 		t.Errorf("with a policy: %+v", inv)
@@ -179,7 +189,8 @@ func TestLoss(t *testing.T) {
 	}
 
 	s = zones(t, all...) // some were followed before the rest went
-	s = play(t, later(t, play(t, s, deletes("node1", "k1", "k2", "k3")), 10), follows("node1", "k1"), follows("node1", "k2"), follows("node1", "k3"), deletes("node1", "k4"))
+	s = play(t, later(t, play(t, s, deletes("node1", "k1", "k2", "k3")), 10), follows("node1", "k1"),
+		follows("node1", "k2"), follows("node1", "k3"), deletes("node1", "k4"))
 	if !s.Keys["zones"]["node1"].Gone["k4"].Loss {
 		t.Error("keys that the others have followed already do not count")
 	}
@@ -221,7 +232,8 @@ func TestDeletedKeyReturnsWithToken(t *testing.T) {
 // or on a node that was away, is destroyed.
 func TestDeletedKeyAgain(t *testing.T) {
 	s := play(t, later(t, play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk")), 10), follows("node1", "ksk"),
-		step{"node2", daemon2, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
+		step{"node2", daemon2, &ReportDestroyed{Slot: "zones", Key: "ksk"}},
+		step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	put := func(node string) step {
 		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}
 	}
@@ -234,7 +246,8 @@ func TestDeletedKeyAgain(t *testing.T) {
 
 	changed := testHeld("ksk")
 	changed.Label = "other"
-	if d, ordered := play(t, s, step{"node3", daemon3, &ReportKeys{Slot: "zones", Put: []Held{changed}, Complete: true}}).Destruction("zones", "ksk"); !ordered || d.Open() != 1 {
+	if d, ordered := play(t, s, step{"node3", daemon3, &ReportKeys{Slot: "zones", Put: []Held{changed}, Complete: true}}).
+		Destruction("zones", "ksk"); !ordered || d.Open() != 1 {
 		t.Errorf("node3, which was away, keeps its old copy: %+v", d)
 	}
 

@@ -27,7 +27,8 @@ func TestEntriesGetTheIndexOfTheirReport(t *testing.T) {
 	if s = play(t, s, late); held(s) != first || s.Lists("node1", late.cmd.(*ReportKeys)) {
 		t.Errorf("an outdated report counts: %+v", held(s))
 	}
-	if s = play(t, s, rename(first, "bb")); held(s).Entry.Decode().Label.Version != reconcile.Version(s.Index) || held(s).CertsSince.Sub(first.CertsSince) < time.Second {
+	if s = play(t, s, rename(first, "bb")); held(s).Entry.Decode().Label.Version != reconcile.Version(s.Index) ||
+		held(s).CertsSince.Sub(first.CertsSince) < time.Second {
 		t.Errorf("a current report does not count: %+v", held(s))
 	}
 }

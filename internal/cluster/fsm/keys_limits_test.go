@@ -24,8 +24,16 @@ func oddHeld(r *rand.Rand) Held {
 		return b.String()
 	}
 
-	h := Held{Fingerprint: fmt.Sprintf("%064x", r.Uint64()), Class: []string{PrivateKey, SecretKey}[r.IntN(2)], Type: text(maxKeyType), ID: hex.EncodeToString([]byte(text(maxKeyID / 2))), Label: text(maxKeyLabel),
-		Extractable: r.IntN(2) == 0, Certificates: []int{0, 1, 17, maxBeside, maxBeside + 1, 1 << 20}[r.IntN(6)], Traits: text(maxTraits)}
+	h := Held{
+		Fingerprint:  fmt.Sprintf("%064x", r.Uint64()),
+		Class:        []string{PrivateKey, SecretKey}[r.IntN(2)],
+		Type:         text(maxKeyType),
+		ID:           hex.EncodeToString([]byte(text(maxKeyID / 2))),
+		Label:        text(maxKeyLabel),
+		Extractable:  r.IntN(2) == 0,
+		Certificates: []int{0, 1, 17, maxBeside, maxBeside + 1, 1 << 20}[r.IntN(6)],
+		Traits:       text(maxTraits),
+	}
 	if r.IntN(2) == 0 {
 		h.Obstacle = text(maxText)
 	}

@@ -138,7 +138,15 @@ func TestUnknownTokenComesBack(t *testing.T) {
 
 // Before protocol 6, a new token under the old label has nothing to do with the old keys, until they come there.
 func TestKeysComeIntoAFreshSlot(t *testing.T) {
-	restore := &BeginAct{ID: "restore", Act: backupRestore, Object: "slot/root", Slot: "root", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca"}), Kinds: ListOf(UseCA)}
+	restore := &BeginAct{
+		ID:         "restore",
+		Act:        backupRestore,
+		Object:     "slot/root",
+		Slot:       "root",
+		Permission: MaySynchronize,
+		Keys:       ListOf(ActKey{Fingerprint: "key-1", Label: "ca"}),
+		Kinds:      ListOf(UseCA),
+	}
 	removed := play(t, beforeLasting(rootSlot(t, Generated)), rootLeaves)
 	s := play(t, removed, step{"node2", carl, &PutSeat{Slot: "root", Seat: seatIn(Manual, "200")}})
 	if slot := s.Slots["root"]; slot.Partition.Version != 0 || slot.Sync.Mode != "" || slot.Seats["node2"].Waits {
@@ -199,7 +207,8 @@ func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 	n := s.Nodes["node2"]
 	n.Protocol = 3
 	s.Nodes = with(s.Nodes, "node2", n)
-	s = play(t, s, step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}}, step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("201")}}, rootLeaves)
+	s = play(t, s, step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
+		step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("201")}}, rootLeaves)
 	last := play(t, s, step{"node2", daemon2, &LeaveSlot{Slot: "root", Serial: "201"}})
 	upgraded := play(t, s, step{"node1", anna, &RemoveNode{Node: "node2"}})
 	for _, s := range []*State{s, last, upgraded} {
@@ -228,7 +237,8 @@ func TestKeyAccess(t *testing.T) {
 			if g.Way.IsLimit() || g.Way == access.Copy || g.Way == access.BackupKey || g.Way == access.RecoveryCode {
 				continue
 			}
-			list = append(list, string(g.Way)+" "+g.Name+g.Node+strings.Repeat("+", g.Approvals)+map[bool]string{true: " (lacks it)"}[g.Lacks]+map[bool]string{true: " (removed)"}[g.Removed])
+			list = append(list, string(g.Way)+" "+g.Name+g.Node+strings.Repeat("+", g.Approvals)+
+				map[bool]string{true: " (lacks it)"}[g.Lacks]+map[bool]string{true: " (removed)"}[g.Removed])
 		}
 		return strings.Join(list, ", ")
 	}
@@ -251,9 +261,18 @@ func TestRenamingWidens(t *testing.T) {
 	client.Slot = "root"
 	client.Uses = []string{UseCA}
 	client.Keys = []string{"test-ca"}
-	s := play(t, rootSlot(t, Generated), step{"node1", anna, &AddSigningClient{Client: client}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	s := play(t, rootSlot(t, Generated), step{"node1", anna, &AddSigningClient{Client: client}},
+		step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	rename := func(label string) *BeginAct {
-		return &BeginAct{ID: "rename", Act: keyRename, Object: "slot/root", Slot: "root", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: "ca-2026"}), Renamed: KeyNames{label, "a1b2"}}
+		return &BeginAct{
+			ID:         "rename",
+			Act:        keyRename,
+			Object:     "slot/root",
+			Slot:       "root",
+			Permission: MayManageKeys,
+			Keys:       ListOf(ActKey{Fingerprint: "key-1", Label: "ca-2026"}),
+			Renamed:    KeyNames{label, "a1b2"},
+		}
 	}
 
 	play(t, s, step{"node1", carl, rename("root-2026")})
@@ -269,8 +288,22 @@ func TestRenamingWidens(t *testing.T) {
 // formerAll sets what no command of the test histories leaves behind.
 func formerAll(s *State) {
 	from := ListOf("old@1")
-	former := Former{Tokens: []FormerToken{{Node: "node9", Module: "hsm", Serial: "900", Mode: Manual, Kept: true, Adopted: true, Level: 3, Waited: true, Keys: 1, Listed: true, Time: epoch}},
-		Keys: map[string]FormerKey{"key-9": {Label: "root", Use: UseCA, Deleted: true}}}
+	former := Former{
+		Tokens: []FormerToken{{
+			Node:    "node9",
+			Module:  "hsm",
+			Serial:  "900",
+			Mode:    Manual,
+			Kept:    true,
+			Adopted: true,
+			Level:   3,
+			Waited:  true,
+			Keys:    1,
+			Listed:  true,
+			Time:    epoch,
+		}},
+		Keys: map[string]FormerKey{"key-9": {Label: "root", Use: UseCA, Deleted: true}},
+	}
 	slot := s.Slots["payments"]
 	seat := slot.Seats["node1"]
 	seat.From = from
@@ -286,7 +319,8 @@ func formerAll(s *State) {
 // A policy on synchronization does not make keys travel that somebody wants to stay.
 func TestNewSlotMayKeepItsKeys(t *testing.T) {
 	s := play(t, rootSlot(t, Manual), rootLeaves, step{"node1", anna, &SetPolicy{Act: syncRelease, Needs: 1, Role: Auditor}})
-	s = play(t, s, step{"node1", carl, takingOver(s, "other", "100", Manual)}, step{"node1", carl, &PutSeat{Slot: "other", Seat: seatIn(Manual, "100"), Sync: ByHand}})
+	s = play(t, s, step{"node1", carl, takingOver(s, "other", "100", Manual)},
+		step{"node1", carl, &PutSeat{Slot: "other", Seat: seatIn(Manual, "100"), Sync: ByHand}})
 	if slot := s.Slots["other"]; slot.Sync.Mode != ByHand || slot.Seats["node1"].Waits {
 		t.Errorf("the slot is %+v", slot)
 	}

@@ -192,7 +192,7 @@ func TestOrdersLeaveRoomForPeople(t *testing.T) {
 	}
 }
 
-// Each list that can be full has an alert, unless whoever fills it gets the refusal and can make room.
+// Each list that can be full has an alert, unless the person who fills it gets the refusal and can make room.
 func TestEachLimitHasAWayOut(t *testing.T) {
 	watched := map[string]bool{"history-full": true} // by the alert certificate_history_full
 	for _, c := range lonely(t).Capacities() {

@@ -177,7 +177,9 @@ func TestLossIDIsChecked(t *testing.T) {
 func TestLossOfEscrow(t *testing.T) {
 	s := play(t, twoCopies(t), holdsKey("node2", "master"), reportsGone("node1"), reportsGone("node2"))
 	s.Escrow = Escrow{Masters: map[string]MasterKey{"master": {Slot: "payments"}},
-		Keys: map[string]Escrowed{"root": {Slot: "payments", Node: "node1", Label: "root", Master: "master", Time: epoch, Checks: map[string]EscrowCheck{"node2": {}}}}}
+		Keys: map[string]Escrowed{
+			"root": {Slot: "payments", Node: "node1", Label: "root", Master: "master", Time: epoch, Checks: map[string]EscrowCheck{"node2": {}}},
+		}}
 	s.Vanished = nil // as if a person had removed its last copy
 	if _, indirect := s.LossWithNode("node2"); indirect != 1 {
 		t.Errorf("%d keys depend on the node with the master escrow key", indirect)

@@ -86,7 +86,15 @@ func TestAdmissionLeavesMembersAlone(t *testing.T) {
 // People approve something for the machine that has a name now, not for the next one with that name.
 func TestRequestsEndWithTheNodesTheyName(t *testing.T) {
 	s := play(t, threeNodes(t), custodians("frida", "greta")...)
-	build := &BeginAct{ID: "act-9", Act: syncBuild, Object: "slot/payments", Slot: "payments", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "key-1", Label: ""}), Nodes: ListOf("node2")}
+	build := &BeginAct{
+		ID:         "act-9",
+		Act:        syncBuild,
+		Object:     "slot/payments",
+		Slot:       "payments",
+		Permission: MaySynchronize,
+		Keys:       ListOf(ActKey{Fingerprint: "key-1", Label: ""}),
+		Nodes:      ListOf("node2"),
+	}
 	for _, cmd := range []Command{
 		build,
 		&ReleaseKeys{Slot: "payments", Keys: []string{"key-1"}, Nodes: []string{"node2"}},
@@ -115,7 +123,8 @@ func TestRequestsEndWithTheNodesTheyName(t *testing.T) {
 		}
 	}
 
-	s = play(t, s, step{"node1", anna, &SetPolicy{Act: syncBuild, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, build), approves("vera", "a", "node1", anna, build))
+	s = play(t, s, step{"node1", anna, &SetPolicy{Act: syncBuild, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, build),
+		approves("vera", "a", "node1", anna, build))
 	s = unruled(t, s, slices.Concat(departures()["stolen"], namesake(), []step{{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("222")}}})...)
 	if _, err := try(t, s, step{"node1", anna, build}); !isCode(err, NeedsApproval) {
 		t.Errorf("a package for the next node2, approved for the one before: %v", err)
@@ -174,7 +183,8 @@ func TestTheftOfAMasterKey(t *testing.T) {
 // Somebody else has had the token of a stolen node. It does not get its level, and the keys that go with it, by coming back.
 func TestStolenTokenWaits(t *testing.T) {
 	s := play(t, threeNodes(t), person("carl", RoleGrant{Role: CryptoOfficer}), step{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic}}},
-		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}}, step{"node1", anna, &SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}})
+		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}},
+		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}})
 	back := step{"node2", as("carl"), &PutSeat{Slot: "payments", Seat: testSeat("200")}}
 	takesPart := func(s *State, how string) bool {
 		return play(t, s, slices.Concat(departures()[how], namesake(), []step{back})...).Slots["payments"].Takes("node2")
@@ -188,7 +198,8 @@ func TestStolenTokenWaits(t *testing.T) {
 		t.Error("it waits although its node was only removed, another node uses it, or a member runs an older program")
 	}
 
-	s = play(t, s, slices.Concat(departures()["stolen"], namesake(), []step{back, {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}}, back})...)
+	s = play(t, s, slices.Concat(departures()["stolen"], namesake(),
+		[]step{back, {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}}, back})...)
 	if !s.Slots["payments"].Takes("node2") {
 		t.Error("a security officer has admitted it, and it waits")
 	}

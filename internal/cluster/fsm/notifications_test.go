@@ -9,7 +9,17 @@ import (
 
 func testNotices() *RecordNotices {
 	return &RecordNotices{
-		Recipients: []NoticeRecipient{{Name: "ops", Nodes: []string{"node1"}, Severity: "warn", Approvals: true, Repeat: time.Minute, Delivered: epoch, By: "node1", Failures: 1, Next: epoch}},
+		Recipients: []NoticeRecipient{{
+			Name:      "ops",
+			Nodes:     []string{"node1"},
+			Severity:  "warn",
+			Approvals: true,
+			Repeat:    time.Minute,
+			Delivered: epoch,
+			By:        "node1",
+			Failures:  1,
+			Next:      epoch,
+		}},
 		Put: []Notice{{ID: "module_down-01", Kind: "module_down", Node: "node1", Subject: "hsm", Severity: "bad", Witness: "node1", Began: epoch, Raised: true,
 			Told: []string{"ops"}, Ended: epoch, Removed: "node1", Owed: []string{"ops"}}},
 	}

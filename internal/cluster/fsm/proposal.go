@@ -17,7 +17,7 @@ func CheckPolicies(s *State, cmd Command, m Meta) error {
 	return scratch.passPolicies(cmd, m)
 }
 
-// CheckForce tells whether the actor may force a node to continue alone, and whether enough people have agreed.
+// CheckForce checks whether the actor may force a node to continue alone, and whether enough people have agreed.
 func CheckForce(s *State, cmd *ForceRule, m Meta) error {
 	return check(s.authorize(cmd, m), cmd.agreed(s, m))
 }

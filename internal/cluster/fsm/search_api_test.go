@@ -46,7 +46,10 @@ func (t *turn) judgeAPIToken(actor Actor, cmd Command) {
 	_, valid := t.s.Accounts[token.account].APIToken(token.id)
 	put, _ := cmd.(*PutAccount)
 	credential := (put != nil && put.New) || strings.HasPrefix(cmd.Kind(), "factor.") ||
-		slices.Contains([]string{"api-token.create", "account.reset", "account.password", "custodian.put", "custodian.card", "custodian.hand-over", "backup.code", "signing.add", "signing.code"}, cmd.Kind())
+		slices.Contains([]string{
+			"api-token.create", "account.reset", "account.password", "custodian.put", "custodian.card", "custodian.hand-over",
+			"backup.code", "signing.add", "signing.code",
+		}, cmd.Kind())
 	var elsewhere bool
 	if act, begins := cmd.(*BeginAct); begins && len(token.roles) > 0 && len(token.roles[0].Slots) > 0 {
 		elsewhere = act.Slot != test || (act.Signer != "" && act.Signer != test)

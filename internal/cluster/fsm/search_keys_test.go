@@ -176,7 +176,13 @@ func (t *turn) rename(key int, p place, to object) bool {
 		o.id = to.id
 	}
 
-	begin := BeginAct{Act: "key.rename", Slot: p.slot, Permission: MayManageKeys, Keys: named(key, t.tokens[p.token].keys[key]), Renamed: KeyNames{Label: o.label, ID: o.id}}
+	begin := BeginAct{
+		Act:        "key.rename",
+		Slot:       p.slot,
+		Permission: MayManageKeys,
+		Keys:       named(key, t.tokens[p.token].keys[key]),
+		Renamed:    KeyNames{Label: o.label, ID: o.id},
+	}
 	return t.act(p.node, begin, func() {
 		t.change(key, p, func(there *object) {
 			there.label = o.label
@@ -222,7 +228,14 @@ func (t *turn) restore(b backup, to place) bool {
 	}
 
 	t.s.Spare(p.Backup)
-	begin := BeginAct{Act: "backup.restore", Slot: b.slot, Permission: MaySynchronize, Kinds: ListOf(b.use), Keys: named(root, b.key), Nodes: ListOf(nodes[to.node])}
+	begin := BeginAct{
+		Act:        "backup.restore",
+		Slot:       b.slot,
+		Permission: MaySynchronize,
+		Kinds:      ListOf(b.use),
+		Keys:       named(root, b.key),
+		Nodes:      ListOf(nodes[to.node]),
+	}
 	return t.act(to.node, BeginAct{Act: "backup.open", Slot: b.slot, Permission: MaySynchronize}, func() {}) && t.act(to.node, begin, func() {
 		if t.do(to.node, &RecordPackage{Package: p}) {
 			t.worksWith(root)
@@ -235,7 +248,13 @@ func (t *turn) recover(to place) bool {
 	p := t.parcel(root, to)
 	e := t.s.Escrow.Keys[prints[root]]
 	p.Backup = &FromBackup{ID: t.newID(), Node: e.Node, Made: e.Time, Escrow: true}
-	return t.act(to.node, BeginAct{Act: "escrow.recover", Slot: to.slot, Permission: MayRecover, Keys: named(root, t.escrow), Nodes: ListOf(nodes[to.node])}, func() {
+	return t.act(to.node, BeginAct{
+		Act:        "escrow.recover",
+		Slot:       to.slot,
+		Permission: MayRecover,
+		Keys:       named(root, t.escrow),
+		Nodes:      ListOf(nodes[to.node]),
+	}, func() {
 		if t.send(to.node, daemon(to.node), &RecordPackage{Package: p}) {
 			t.unwrap(p.ID, root, t.escrow, to, e.Use)
 		}

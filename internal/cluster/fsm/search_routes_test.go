@@ -28,7 +28,8 @@ type knownRoute struct {
 
 type replacement struct{ file, old, new string }
 
-var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys", "slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
+var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys",
+	"slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
 
 var knownRoutes = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{

@@ -82,7 +82,13 @@ var (
 	auditor         = []RoleGrant{{Role: Auditor}}
 	bothOfficers    = slices.Concat(securityOfficer, cryptoOfficer)
 
-	honest = []person{{"anna", bothOfficers, true}, {"bert", securityOfficer, false}, {"cleo", securityOfficer, false}, {"erik", cryptoOfficer, true}, {"vera", auditor, false}}
+	honest = []person{
+		{"anna", bothOfficers, true},
+		{"bert", securityOfficer, false},
+		{"cleo", securityOfficer, false},
+		{"erik", cryptoOfficer, true},
+		{"vera", auditor, false},
+	}
 
 	suspects = []person{
 		{"admin", bothOfficers, true},
@@ -182,7 +188,8 @@ func (sc scenario) start(t *testing.T) world {
 	must(u.command(&SetSync{Slot: ca, Sync: SyncPolicy{Mode: sc.setup.sync}}))
 	must(u.command(&SetPartition{Slot: vault, Uses: []string{UseEscrow}, Accounts: AllAccounts}))
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
-	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) && u.addClient("tests", test, nil, KeyKinds()...))
+	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) &&
+		u.addClient("tests", test, nil, KeyKinds()...))
 	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
 
 	var admitted []string

@@ -96,7 +96,11 @@ func (t *turn) act(node int, begin BeginAct, work func()) bool {
 func (t *turn) tell(p place, sync string) bool {
 	seat := t.seatAt(p)
 	token := t.tokens[p.token]
-	put := &PutSeat{Slot: p.slot, Sync: sync, Seat: Seat{Module: token.module(), Serial: token.serial, Mode: seat.mode, State: Active, Software: token.hsm == node3}}
+	put := &PutSeat{
+		Slot: p.slot,
+		Sync: sync,
+		Seat: Seat{Module: token.module(), Serial: token.serial, Mode: seat.mode, State: Active, Software: token.hsm == node3},
+	}
 	put.Seat.Kept = seat.mode == Manual && seat.stored
 	put.Seat.From = seat.from
 	split, _ := t.s.Slots[p.slot].Newest()

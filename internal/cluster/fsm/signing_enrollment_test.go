@@ -18,7 +18,14 @@ func machineCertificate(name string) MachineCertificate {
 }
 
 func enrolls(name string) step {
-	return step{"node1", daemon1, &EnrollClient{Name: name, Code: pkcs11Client(name).Code.Hash, Machine: "app1", Address: "192.0.2.7", PIN: testInvite(72), Certificate: machineCertificate(name)}}
+	return step{"node1", daemon1, &EnrollClient{
+		Name:        name,
+		Code:        pkcs11Client(name).Code.Hash,
+		Machine:     "app1",
+		Address:     "192.0.2.7",
+		PIN:         testInvite(72),
+		Certificate: machineCertificate(name),
+	}}
 }
 
 func renews(name string) step {
@@ -91,7 +98,9 @@ func TestEnrollment(t *testing.T) {
 		old.Nodes = with(old.Nodes, "node1", n)
 		decrypts := testClient("web")
 		decrypts.Rights = []string{RightDecrypt}
-		for _, cmd := range []Command{add.cmd, &AddSigningClient{Client: decrypts}, enrolls("app").cmd, renews("app").cmd, newCode("app", "payments"), &ReportContacts{}} {
+		for _, cmd := range []Command{
+			add.cmd, &AddSigningClient{Client: decrypts}, enrolls("app").cmd, renews("app").cmd, newCode("app", "payments"), &ReportContacts{},
+		} {
 			wantCode(t, old.Follows(cmd), Upgrade)
 		}
 	})
@@ -143,7 +152,11 @@ func TestGrantingRights(t *testing.T) {
 	n := s.Nodes["node1"]
 	n.Protocol = 5
 	mixed.Nodes = with(mixed.Nodes, "node1", n)
-	for _, cmd := range []Command{&AddSigningClient{Client: pkcs11Client("disk", RightDerive)}, grant(RightAES, RightWrap).cmd, &ReportSigned{Operation: Wrappings}} {
+	for _, cmd := range []Command{
+		&AddSigningClient{Client: pkcs11Client("disk", RightDerive)},
+		grant(RightAES, RightWrap).cmd,
+		&ReportSigned{Operation: Wrappings},
+	} {
 		wantCode(t, mixed.Follows(cmd), Upgrade)
 	}
 }
@@ -166,7 +179,10 @@ func TestClientActs(t *testing.T) {
 
 	destroy := &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}
 	for needed, cmd := range map[string]Command{
-		RightCreate: act(keyCreate, "", UseOther), RightRename: act(keyRename, "key-1"), RightCertificates: act(certificateImport, "key-1", UseCA), RightDelete: destroy,
+		RightCreate:       act(keyCreate, "", UseOther),
+		RightRename:       act(keyRename, "key-1"),
+		RightCertificates: act(certificateImport, "key-1", UseCA),
+		RightDelete:       destroy,
 	} {
 		for _, right := range []string{RightSign, RightCreate, RightRename, RightCertificates, RightDelete} {
 			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || (err != nil && !isCode(err, Denied)) {

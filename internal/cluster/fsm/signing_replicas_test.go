@@ -16,7 +16,13 @@ func replicasClient(name string) SigningClient {
 
 // copyOf returns a copy that was seen some seconds after the epoch.
 func copyOf(id, certificate string, seen int) ClientCopy {
-	return ClientCopy{ID: id, Name: id, Address: "192.0.2.8", Certificate: machineCertificate(certificate).Hash, Seen: epoch.Add(time.Duration(seen) * time.Second)}
+	return ClientCopy{
+		ID:          id,
+		Name:        id,
+		Address:     "192.0.2.8",
+		Certificate: machineCertificate(certificate).Hash,
+		Seen:        epoch.Add(time.Duration(seen) * time.Second),
+	}
 }
 
 func reportsCopies(copies ...ClientCopy) step {
@@ -83,7 +89,8 @@ func TestReplicas(t *testing.T) {
 
 		stopped := copyOf("b", "pods", 1)
 		stopped.Stopped = true
-		s := play(t, enrolled, reportsCopies(copyOf("c", "pods", 0), copyOf("a", "pods", 1), stopped, copyOf("thief", "other", 1)), reportsCopies(copyOf("b", "pods", 1)))
+		s := play(t, enrolled, reportsCopies(copyOf("c", "pods", 0), copyOf("a", "pods", 1), stopped, copyOf("thief", "other", 1)),
+			reportsCopies(copyOf("b", "pods", 1)))
 		if got := names(s, epoch); !slices.Equal(got, []string{"a", "c"}) || names(s, epoch.Add(time.Hour)) != nil {
 			t.Errorf("in contact: %v", got)
 		}

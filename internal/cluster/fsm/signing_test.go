@@ -56,7 +56,8 @@ func TestSigningClients(t *testing.T) {
 	if all := s.SigningClients["build"].Total(); all.Count != 6 || all.Last.IsZero() {
 		t.Errorf("%+v", all)
 	}
-	if e := s.Audit[len(s.Audit)-2]; e.Act != "signing.report" || e.Object != "signing-client/build" || e.Detail != "2 signatures with key ca-2026 (key-1) since 2026-03-01T12:00:00Z" {
+	if e := s.Audit[len(s.Audit)-2]; e.Act != "signing.report" || e.Object != "signing-client/build" ||
+		e.Detail != "2 signatures with key ca-2026 (key-1) since 2026-03-01T12:00:00Z" {
 		t.Errorf("%+v", e)
 	}
 	if _, there := s.ClientWith(testClient("build").Token); !there {

@@ -60,7 +60,8 @@ func TestGuardedSlot(t *testing.T) {
 				return
 			}
 
-			s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "rootca", State: Active}}, step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
+			s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "rootca", State: Active}},
+				step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") {
 				t.Error("the node tells of its token again, and takes part")
 			}
@@ -140,7 +141,8 @@ func TestGuardsAmongOlderMembers(t *testing.T) {
 	n := s.Nodes["node2"]
 	n.Protocol = protocolGuards - 1
 	s.Nodes = with(s.Nodes, "node2", n)
-	s = play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}}, step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}})
+	s = play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}},
+		step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}})
 	if err := s.Follows(&AdmitSeat{}); !isCode(err, Upgrade) {
 		t.Errorf("a command that it does not know: %v", err)
 	}

@@ -142,7 +142,14 @@ func TestClientLeavesIsolatedSlot(t *testing.T) {
 func TestIsolationRefuses(t *testing.T) {
 	app := App{Name: "ejbca", Slots: []string{"secret", "open"}, Restart: Restart{Kind: RestartNone}}
 	s := teams(t, step{"node1", anna, &PutApp{App: app}}, isolates(true))
-	restore := &BeginAct{ID: "act-1", Act: backupRestore, Object: "slot/open", Slot: "open", Permission: MaySynchronize, Keys: ListOf(ActKey{Fingerprint: "hidden-key"})}
+	restore := &BeginAct{
+		ID:         "act-1",
+		Act:        backupRestore,
+		Object:     "slot/open",
+		Slot:       "open",
+		Permission: MaySynchronize,
+		Keys:       ListOf(ActKey{Fingerprint: "hidden-key"}),
+	}
 	removed := play(t, s, step{"node1", as("ida"), &RemoveSeat{Slot: "secret", Node: "node1"}})
 	for _, cmd := range []Command{
 		&RemoveApp{Name: "ejbca"}, &PutApp{App: App{Name: "spy", Slots: []string{"secret"}, Restart: Restart{Kind: RestartNone}}},

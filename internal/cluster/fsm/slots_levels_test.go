@@ -81,7 +81,8 @@ func TestLevelIsOfToken(t *testing.T) {
 	wantCode(t, err, Denied)
 	s = play(t, s, step{"node1", daemon1, &PutSeat{Slot: "rootca", Seat: testSeat("101")}})
 	level(0)
-	s = play(t, s, step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Active, Software: true}}, step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Down}})
+	s = play(t, s, step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Active, Software: true}},
+		step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Down}})
 	level(1)
 	for _, n := range []int{0, 2, 3} {
 		_, err := try(t, s, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: n}})

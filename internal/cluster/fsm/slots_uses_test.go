@@ -69,8 +69,18 @@ var copies = []string{"package.record", "package.record from a backup"}
 
 // slotOps are all acts and commands of people that obey what is decided about a slot, each about one key of a kind.
 func slotOps(kind string) map[string]Command {
-	by := map[string]Permission{"slot.create": MayManageSlots, "seat.remove": MayManageSlots, "slot.change-code": MayManageSlots, "module.reload": MayManageSlots, "slot.test": MayManageSlots, "escrow.create": MayManageEscrow,
-		"sync.build": MaySynchronize, "sync.import": MaySynchronize, "backup.restore": MaySynchronize, "backup.open": MaySynchronize}
+	by := map[string]Permission{
+		"slot.create":      MayManageSlots,
+		"seat.remove":      MayManageSlots,
+		"slot.change-code": MayManageSlots,
+		"module.reload":    MayManageSlots,
+		"slot.test":        MayManageSlots,
+		"escrow.create":    MayManageEscrow,
+		"sync.build":       MaySynchronize,
+		"sync.import":      MaySynchronize,
+		"backup.restore":   MaySynchronize,
+		"backup.open":      MaySynchronize,
+	}
 	ops := map[string]Command{}
 	for act, rule := range ruleOf() {
 		if _, command := kinds[act]; command || !slices.Contains([]string{"creates", "brings", "works", "accounts", "escrows"}, rule) {
@@ -103,7 +113,9 @@ func slotOps(kind string) map[string]Command {
 	ops["key.destroy"] = &DestroyKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
 	ops["slot.sync"] = &SetSync{Slot: "rootca", Sync: SyncPolicy{Mode: Automatic}}
 	ops["seat.remove, the older way"] = &RemoveSeat{Slot: "rootca", Node: "node1"}
-	ops["signing.add"] = &AddSigningClient{Client: SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1}}
+	ops["signing.add"] = &AddSigningClient{
+		Client: SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1},
+	}
 	ops["signing.change"] = &ChangeSigningClient{Name: "active", Slot: "rootca", Uses: []string{kind}, Until: epoch.AddDate(0, 1, 0), PerMinute: 1}
 	ops["signing.resume"] = &ResumeSigningClient{Name: "old-" + kind, Slot: "rootca"}
 	ops["signing.code"] = newCode("module-"+kind, "rootca")
@@ -132,7 +144,10 @@ func slotOps(kind string) map[string]Command {
 }
 
 // idle are operations for which there is nothing to do, so that they fail for that reason where they are allowed.
-var idle = []string{"key.accept", "key.report-again", "keys.keep", "deletions.confirm", "keys.confirm-loss", "destruction.withdraw", "receipt.bring", "signing.revoke", "escrow.put"}
+var idle = []string{
+	"key.accept", "key.report-again", "keys.keep", "deletions.confirm", "keys.confirm-loss", "destruction.withdraw",
+	"receipt.bring", "signing.revoke", "escrow.put",
+}
 
 // Each operation, on a key of each kind, in a slot that is for one use, for none or for all, with tokens of each level, for each account:
 // what is not allowed is refused where it is applied, and everything else is done.
@@ -150,7 +165,8 @@ func TestSlotsAreObeyed(t *testing.T) {
 
 	base := play(t, guardedSlot(t, Generated), person("dora", everyRole...), step{"node1", console, &PutAccount{Name: "carl", Roles: everyRole}},
 		step{"node2", anna, &PutSeat{Slot: "rootca", Seat: testSeat("200")}}, step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
-		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}}, step{"node2", daemon2, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
+		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
+		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
 		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Remove: []string{"key-ca", "key-ocsp", "key-other"}, Complete: true}})
 
 	for _, kind := range KeyKinds() {
@@ -169,7 +185,8 @@ func TestSlotsAreObeyed(t *testing.T) {
 	refused := 0
 	for from := range 4 {
 		for to := range 4 {
-			levels := play(t, base, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: from}}, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
+			levels := play(t, base, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: from}},
+				step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
 			for _, uses := range allowed {
 				for _, accounts := range []string{AllAccounts, SelectedAccounts, NoAccounts} {
 					p := &SetPartition{Slot: "rootca", Uses: uses, Accounts: accounts}
@@ -218,7 +235,8 @@ func TestSlotsAreObeyed(t *testing.T) {
 									continue
 								}
 								if got != want {
-									t.Fatalf("%s of a key for %s by %s, in a slot for %v and %s accounts, from level %d to %d: %q (%v), want %q", name, kind, who, uses, accounts, from, to, got, err, want)
+									t.Fatalf("%s of a key for %s by %s, in a slot for %v and %s accounts, from level %d to %d: %q (%v), want %q",
+										name, kind, who, uses, accounts, from, to, got, err, want)
 								}
 							}
 						}
@@ -234,7 +252,8 @@ func TestSlotsAreObeyed(t *testing.T) {
 // What has the effect of another act takes what that one takes, and what was allowed when it was asked for may not be any more.
 func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 	base := play(t, guardedSlot(t, Generated), person("vera", RoleGrant{Role: Auditor}), step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
-		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}}, step{"node1", daemon1, &ReportKeys{Slot: "tls", Put: []Held{{Fingerprint: "key-tls", Class: PrivateKey, Type: "EC P-256"}}, Complete: true}})
+		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}},
+		step{"node1", daemon1, &ReportKeys{Slot: "tls", Put: []Held{{Fingerprint: "key-tls", Class: PrivateKey, Type: "EC P-256"}}, Complete: true}})
 	limit := func(s *State, slot string, uses ...string) *State {
 		return play(t, s, step{"node1", anna, &SetPartition{Slot: slot, Uses: uses, Accounts: AllAccounts}})
 	}
@@ -255,14 +274,17 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 	}
 
 	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{Fingerprint: "key-tls", Label: ""})})
-	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca, "slot-not-for tls new CA keys")
+	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca,
+		"slot-not-for tls new CA keys")
 	refused("one where they are", limit(base, "tls", UseNewCA), ca, "")
 	signed := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseOther), Keys: ca.Keys, Signer: "rootca"})
 	refused("a certificate by the CA of a slot without CA keys", limit(base, "rootca", UseOther), signed, "slot-not-for rootca CA keys")
-	refused("one by a CA that others use", play(t, base, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: Uses(), Accounts: NoAccounts}}), signed, "slot-of-others carl rootca")
+	refused("one by a CA that others use", play(t, base, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: Uses(), Accounts: NoAccounts}}), signed,
+		"slot-of-others carl rootca")
 	foreign := act(BeginAct{Act: backupRestore, Kinds: ListOf(UseCA), Brings: true})
 	refused("keys from the backup of another cluster", limit(base, "tls", UseNewCA), foreign, "slot-not-for tls existing CA keys")
-	refused("an act that does not say what its keys are for", limit(base, "tls", UseNewCA, UseNewOCSP), act(BeginAct{Act: keyCreate}), "slot-not-for tls new keys for other purposes")
+	refused("an act that does not say what its keys are for", limit(base, "tls", UseNewCA, UseNewOCSP), act(BeginAct{Act: keyCreate}),
+		"slot-not-for tls new keys for other purposes")
 
 	// A key waits for approval, and then the slot is for others.
 	release := &ReleaseKeys{Slot: "rootca", Keys: []string{"key-1"}, Nodes: []string{"node3"}}

@@ -54,8 +54,10 @@ func TestAccessInACopyIsNoticed(t *testing.T) {
 	client.Slot = "root"
 	client.Uses = []string{UseCA}
 	for object, st := range map[string]step{
-		"slot/root":            {"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
-		"app/spy":              {"node2", anna, &PutApp{App: App{Name: "spy", Slots: []string{"root"}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile}}}},
+		"slot/root": {"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
+		"app/spy": {"node2", anna, &PutApp{
+			App: App{Name: "spy", Slots: []string{"root"}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile}},
+		}},
 		"signing-client/spy":   {"node2", anna, &AddSigningClient{Client: client}},
 		"backup/recovery-code": {"node2", anna, testRecoveryCode("one", "")},
 	} {

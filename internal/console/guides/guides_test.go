@@ -16,15 +16,18 @@ import (
 
 func TestRender(t *testing.T) {
 	for _, c := range []struct{ name, markdown, want string }{
-		{"anchors", "## 1. Run `keyferry init`, it's *Größe*\n## A\n## A", `<h2 id="1-run-keyferry-init-its-größe">1. Run <code>keyferry init</code>, it's <em>Größe</em></h2><h2 id="a">A</h2><h2 id="a-1">A</h2>`},
-		{"links", "[a](b.md#x) [b](../settings.md) [c](#y) [d](https://toml.io)", `<p><a href="/guides/b#x">a</a> <a href="/guides/settings">b</a> <a href="#y">c</a> <a href="https://toml.io">d</a></p>`},
+		{"anchors", "## 1. Run `keyferry init`, it's *Größe*\n## A\n## A",
+			`<h2 id="1-run-keyferry-init-its-größe">1. Run <code>keyferry init</code>, it's <em>Größe</em></h2><h2 id="a">A</h2><h2 id="a-1">A</h2>`},
+		{"links", "[a](b.md#x) [b](../settings.md) [c](#y) [d](https://toml.io)",
+			`<p><a href="/guides/b#x">a</a> <a href="/guides/settings">b</a> <a href="#y">c</a> <a href="https://toml.io">d</a></p>`},
 		{"files that are not served", "[the `x` format](../../backup/FORMAT.md#a), [c](../images/)",
 			`<p>the <code>x</code> format (backup/FORMAT.md in the source), c (docs/images in the source)</p>`},
 		{"output", "```text\nok\n```", `<pre class="output" tabindex="0">ok</pre>`},
 		{"picture", "![A list](../images/a.png)", `<p><img src="/guides/images/a.png" alt="A list"></p>`},
 		{"code", "```sh\n  a <b> &\nc\n```", `<pre class="cmd" tabindex="0">  a &lt;b&gt; &amp;c</pre>`},
-		{"table", "| | n |\n|:-|-:|\n| a | 1 |", `<div class="table-wrap" role="region" tabindex="0" aria-label="Table 1"><table><thead><tr><td></td><th scope="col" class="num">n</th></tr></thead>` +
-			`<tbody><tr><td>a</td><td class="num">1</td></tr></tbody></table></div>`},
+		{"table", "| | n |\n|:-|-:|\n| a | 1 |",
+			`<div class="table-wrap" role="region" tabindex="0" aria-label="Table 1"><table><thead><tr><td></td><th scope="col" class="num">n</th></tr></thead>` +
+				`<tbody><tr><td>a</td><td class="num">1</td></tr></tbody></table></div>`},
 		{"raw HTML", "<script>x</script>\n\n[a](javascript:x)", `<!-- raw HTML omitted --><p><a href="">a</a></p>`},
 	} {
 		m := newManual(fstest.MapFS{"guides/a.md": {Data: []byte("# The `title`\n" + c.markdown)}, "guides/b.md": {}, "settings.md": {}, "images/a.png": {}})

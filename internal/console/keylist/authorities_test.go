@@ -16,7 +16,10 @@ func TestAuthorities(t *testing.T) {
 		{"a", "sub", "root"}, {"b", "root", "root"}, {"c", "root", "root"}, {"d", "deep", "sub"}, {"e", "unsure", "root"},
 		{"f", "foreign", "elsewhere"}, {"g", "x", "y"}, {"h", "y", "x"},
 	} {
-		list = append(list, Certificate{Key: new(coverage.KeyCoverage), Brief: &issuing.Brief{Key: c[0], Serial: c[0], Name: c[1], CAName: c[1], Issuer: c[2], CA: true}})
+		list = append(list, Certificate{
+			Key:   new(coverage.KeyCoverage),
+			Brief: &issuing.Brief{Key: c[0], Serial: c[0], Name: c[1], CAName: c[1], Issuer: c[2], CA: true},
+		})
 	}
 
 	s := &situation.Situation{State: &fsm.State{Issued: []fsm.IssuedCertificate{{Key: "c", Issuer: "root", Serial: "a", CA: true}}}}

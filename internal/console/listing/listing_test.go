@@ -22,7 +22,8 @@ func TestNew(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := New(r, rows, 2, letter, Column[string]{Title: "Other"})
-		if h := l.Headings[0]; strings.Join(l.Rows, " ") != c.rows || l.Previous != c.previous || l.Next != c.next || h.Link != c.link || h.Order != c.order || l.Headings[1].Link != "" {
+		if h := l.Headings[0]; strings.Join(l.Rows, " ") != c.rows || l.Previous != c.previous || l.Next != c.next ||
+			h.Link != c.link || h.Order != c.order || l.Headings[1].Link != "" {
 			t.Errorf("%s: %+v", c.query, l)
 		}
 	}

@@ -265,7 +265,7 @@ func (s *survey) officers() (list []fsm.Account) {
 	return list
 }
 
-// officerStep counts only officers who have logged in and chosen a password. Until then, whoever created the account can use it.
+// officerStep counts only officers who have logged in and chosen a password. Until then, the person who created the account can use it.
 func (s *survey) officerStep() Step {
 	all := s.officers()
 	own := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return a.MustChange })

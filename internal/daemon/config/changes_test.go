@@ -16,7 +16,8 @@ func TestReloaded(t *testing.T) {
 	want.Backups = next.Backups
 
 	got, changes := running.Reloaded(next)
-	if !reflect.DeepEqual(got, want) || !slices.Equal(changes.Applied, []string{"metrics", "backup"}) || !slices.Equal(changes.Restart, []string{"name", "webconf.listen", "module"}) {
+	if !reflect.DeepEqual(got, want) || !slices.Equal(changes.Applied, []string{"metrics", "backup"}) ||
+		!slices.Equal(changes.Restart, []string{"name", "webconf.listen", "module"}) {
 		t.Errorf("%+v\n%+v", changes, got)
 	}
 	if _, again := got.Reloaded(next); len(again.Applied) > 0 || !slices.Equal(again.Restart, changes.Restart) {

@@ -40,7 +40,12 @@ func TestSavedConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for name, file := range map[string]string{"byte-order mark": "\ufeff" + text, "UTF-16": wide, "Windows": strings.ReplaceAll(text, "\n", "\r\n"), "old Macs": strings.ReplaceAll(text, "\n", "\r")} {
+	for name, file := range map[string]string{
+		"byte-order mark": "\ufeff" + text,
+		"UTF-16":          wide,
+		"Windows":         strings.ReplaceAll(text, "\n", "\r\n"),
+		"old Macs":        strings.ReplaceAll(text, "\n", "\r"),
+	} {
 		if c, err := read(file); err != nil || c.CodesDir != "/run/Schlüssel" || len(c.Modules) != 1 {
 			t.Errorf("%s: %q, %v", name, c.CodesDir, err)
 		}
@@ -57,7 +62,18 @@ func TestSavedConfig(t *testing.T) {
 
 // TestClockLimit: a mistyped limit is found at once, not when a node joins.
 func TestClockLimit(t *testing.T) {
-	for text, want := range map[string]time.Duration{"": 0, `"1s"`: time.Second, `"2m30s"`: 150 * time.Second, `"5m"`: 5 * time.Minute, `"5m1s"`: -1, `"0s"`: -1, `"-30s"`: -1, `"30"`: -1, `"soon"`: -1, `30`: -1} {
+	for text, want := range map[string]time.Duration{
+		"":        0,
+		`"1s"`:    time.Second,
+		`"2m30s"`: 150 * time.Second,
+		`"5m"`:    5 * time.Minute,
+		`"5m1s"`:  -1,
+		`"0s"`:    -1,
+		`"-30s"`:  -1,
+		`"30"`:    -1,
+		`"soon"`:  -1,
+		`30`:      -1,
+	} {
 		file := restOfConfig
 		if text != "" {
 			file = "clock_limit = " + text + "\n" + restOfConfig

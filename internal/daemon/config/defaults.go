@@ -117,7 +117,8 @@ func (c *File) fillDefaults(m machine) error {
 
 	was, err := memberfile.Read(c.DataDir)
 	if err != nil {
-		return fmt.Errorf("name, peer.address or webconf.url is not set, and the node's own record of them cannot be read: %w. Set all three, or run \"keyferry repair\"", err)
+		return fmt.Errorf("name, peer.address or webconf.url is not set, and the node's own record of them cannot be read: %w. "+
+			"Set all three, or run \"keyferry repair\"", err)
 	}
 	if c.Name = cmp.Or(c.Name, was.Name, m.nodeName()); c.Name == "" {
 		return fmt.Errorf("the host name %q cannot be the name of a node: choose one with \"keyferry configure --name NAME\"", m.hostname)

@@ -77,7 +77,8 @@ func TestMemberKeepsItsName(t *testing.T) {
 		}
 	}
 
-	if got := completed(t, machine{}, dir, "peer.address = \"new.example:7443\"\nwebconf.listen = \":8443\""); !strings.HasPrefix(got, "node1 new.example:7443 https://pki.example:8443 ") {
+	if got := completed(t, machine{}, dir, "peer.address = \"new.example:7443\"\nwebconf.listen = \":8443\""); !strings.HasPrefix(got,
+		"node1 new.example:7443 https://pki.example:8443 ") {
 		t.Errorf("the file does not count for more: %s", got)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "member.json"), nil, 0o600); err != nil {

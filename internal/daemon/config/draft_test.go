@@ -34,7 +34,8 @@ func TestDraft(t *testing.T) {
 		"Windows":    {"\ufeff# Schlüssel\r\n", "name = \"n\"\n# Schlüssel\n\n" + tables + "\n" + module},
 		"values keep their comments and ports": {
 			"\"name\"  = 'a' # ours\n[ peer ] # nodes\n  address = \"\"\"a:1\"\"\" # one\n[webconf] # people\nlisten = \":2\"",
-			"\"name\"  = \"n\" # ours\n[ peer ] # nodes\n  address = \"n.example:1\" # one\n[webconf] # people\nurl = \"https://n.example:2\"\nlisten = \":2\"\n\n" + module},
+			"\"name\"  = \"n\" # ours\n[ peer ] # nodes\n  address = \"n.example:1\" # one\n[webconf] # people\nurl = \"https://n.example:2\"\nlisten = \":2\"\n\n" +
+				module},
 		"dotted keys": {
 			"name = \"n\"\npeer.listen = \":1\"\nwebconf.url = \"https://a\"\n",
 			"name = \"n\"\npeer.address = \"n.example:1\"\npeer.listen = \":1\"\nwebconf.url = \"https://n.example\"\n\n" + module},
@@ -43,7 +44,8 @@ func TestDraft(t *testing.T) {
 			"name = \"n\"\n#[peer]\nlog_level = \"warn\"\n\n" + tables + "\n" + module},
 		"the old module becomes a comment": {
 			"name = \"n\"\nadmin_module = \"a\"\n[[module]]\nname = \"a\"\npath = \"/a\"\ninit_args = '''\n[x]\n'''\n[module.env]\nA = \"1\"\n" + tables,
-			"name = \"n\"\n#admin_module = \"a\"\n#[[module]]\n#name = \"a\"\n#path = \"/a\"\n#init_args = '''\n#[x]\n#'''\n#[module.env]\n#A = \"1\"\n" + tables + "\n" + module},
+			"name = \"n\"\n#admin_module = \"a\"\n#[[module]]\n#name = \"a\"\n#path = \"/a\"\n#init_args = '''\n#[x]\n#'''\n#[module.env]\n#A = \"1\"\n" +
+				tables + "\n" + module},
 		"braces":       {"peer = { listen = \":1\" }\n", "cannot be changed automatically"},
 		"another flaw": {"clock_limit = \"1h\"\n", "clock_limit must be"},
 	} {

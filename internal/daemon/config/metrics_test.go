@@ -13,7 +13,9 @@ func TestMetricsConfig(t *testing.T) {
 	}{
 		{"127.0.0.1:9464", "", "", true}, {"[::1]:9464", "", "", true}, {"127.0.0.1:9464", "/etc/token", "", true},
 		{"0.0.0.0:9464", "/etc/token", "", false}, {"localhost:9464", "/etc/token", "", false},
-		{"0.0.0.0:9464", "", "other machines can reach", false}, {":9464", "", "other machines can reach", false}, {"[::]:9464", "", "other machines can reach", false},
+		{"0.0.0.0:9464", "", "other machines can reach", false},
+		{":9464", "", "other machines can reach", false},
+		{"[::]:9464", "", "other machines can reach", false},
 		{"9464", "", "host:port", false}, {"", "", "host:port", false}, {"127.0.0.1:9464", "token", "absolute path", true},
 	} {
 		m := Metrics{Listen: c.listen, TokenFile: c.token}

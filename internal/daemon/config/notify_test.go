@@ -50,7 +50,8 @@ func TestRecipientsOfTheGuide(t *testing.T) {
 	if r := list[3]; r.Severity != "bad" || r.Approvals {
 		t.Errorf("the settings are %+v", r)
 	}
-	if err := c.CheckRecipientFiles(); err == nil || !strings.Contains(err.Error(), `"pki-team": password_file`) || !strings.Contains(err.Error(), `"slack": url_file`) {
+	if err := c.CheckRecipientFiles(); err == nil || !strings.Contains(err.Error(), `"pki-team": password_file`) ||
+		!strings.Contains(err.Error(), `"slack": url_file`) {
 		t.Errorf("the missing files: %v", err)
 	}
 }

@@ -125,7 +125,13 @@ func TestMember(t *testing.T) {
 	n.refuses(Choice{Name: "node2"}, "cannot be renamed") // with the data of a version that wrote no note
 	n.refuses(Choice{Module: n.two}, "would lose access to its tokens")
 
-	n.must(memberfile.Write(n.data, memberfile.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://node1.example", Module: "ours", Library: n.one}))
+	n.must(memberfile.Write(n.data, memberfile.Note{
+		Name:        "node1",
+		PeerAddress: "node1.example:7443",
+		WebURL:      "https://node1.example",
+		Module:      "ours",
+		Library:     n.one,
+	}))
 	n.write(n.path, n.blank) // purged and installed again
 	n.refuses(Choice{Module: n.two}, "choose that first")
 	n.refuses(Choice{Module: n.one, Name: "node2"}, "cannot be renamed")
@@ -159,7 +165,8 @@ func TestFileKeepsOwnerModeAndLink(t *testing.T) {
 
 func TestFileKeepsACL(t *testing.T) {
 	const name = "system.posix_acl_access"
-	acl, _ := hex.DecodeString("02000000" + "01000600ffffffff" + "02000400d2040000" + "04000000ffffffff" + "10000400ffffffff" + "20000000ffffffff") // user 1234 may read
+	// User 1234 may read.
+	acl, _ := hex.DecodeString("02000000" + "01000600ffffffff" + "02000400d2040000" + "04000000ffffffff" + "10000400ffffffff" + "20000000ffffffff")
 	n := newNode(t)
 	if err := syscall.Setxattr(n.path, name, acl, 0); err != nil {
 		hsmtest.Missing(t, "a file system with access control lists ("+err.Error()+")")
@@ -196,7 +203,9 @@ func TestSoftHSM(t *testing.T) {
 
 func TestOffers(t *testing.T) {
 	var installed []libraries.Library
-	for _, path := range []string{"/a/libsofthsm2.so", "/b/libsofthsm2.so", "/a/libCryptoki2_64.so", "/a/libcknfast.so", "/a/libcloudhsm_pkcs11.so", "/a/opensc-pkcs11.so", "/a/pkcs11.so.1"} {
+	for _, path := range []string{
+		"/a/libsofthsm2.so", "/b/libsofthsm2.so", "/a/libCryptoki2_64.so", "/a/libcknfast.so", "/a/libcloudhsm_pkcs11.so", "/a/opensc-pkcs11.so", "/a/pkcs11.so.1",
+	} {
 		installed = append(installed, libraries.Library{Path: path})
 	}
 	var got []string

@@ -174,7 +174,10 @@ func (c *Cluster) createDomain(ctx context.Context) error {
 			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: fsm.Generated, Sync: c.opts.Sync, Domain: true})
 		}
 		if v.Needs[domains.Join].Code { // after an interruption
-			_, err = api.HoldCeremony.Call(ctx, n.api.api, api.CeremonyRequest{SlotRef: ref, Request: domains.Request{Step: domains.Join, Code: []byte(c.saved.RecoveryCode)}})
+			_, err = api.HoldCeremony.Call(ctx, n.api.api, api.CeremonyRequest{
+				SlotRef: ref,
+				Request: domains.Request{Step: domains.Join, Code: []byte(c.saved.RecoveryCode)},
+			})
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)

@@ -202,9 +202,13 @@ func TestGoodNode(t *testing.T) {
 	before := n.snapshot()
 
 	r := n.check()
-	for _, want := range []string{"ok configuration:", "ok data_dir:", "ok socket:", "ok module soft: SoftHSM 2...tokens: 0, empty slots: 1", "ok peer.listen:", "ok webconf.listen:", "ok metrics.listen:",
-		"ok codes_dir:", "ok restart_dir:...can run: 1", "ok backup nas:", "ok metrics.token_file:", "ok webconf.certificate:", "warning peer.address:...only from this machine",
-		"unchecked backup s3:...keyferry backup test", "unchecked notify hook:", "unchecked syslog:"} {
+	for _, want := range []string{
+		"ok configuration:", "ok data_dir:", "ok socket:", "ok module soft: SoftHSM 2...tokens: 0, empty slots: 1",
+		"ok peer.listen:", "ok webconf.listen:", "ok metrics.listen:",
+		"ok codes_dir:", "ok restart_dir:...can run: 1", "ok backup nas:", "ok metrics.token_file:", "ok webconf.certificate:",
+		"warning peer.address:...only from this machine",
+		"unchecked backup s3:...keyferry backup test", "unchecked notify hook:", "unchecked syslog:",
+	} {
 		n.expect(r.Findings, want)
 	}
 
@@ -341,7 +345,10 @@ func TestUnit(t *testing.T) {
 
 	as := func(unit *systemd.Unit, groups ...uint32) []Finding {
 		unit.Env = []string{"SOFTHSM2_CONF=" + n.dir + "/softhsm2.conf"}
-		findings, err := runAs(t.Context(), request{Path: n.path, Account: systemd.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit}})
+		findings, err := runAs(t.Context(), request{
+			Path:    n.path,
+			Account: systemd.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit},
+		})
 		n.must(err)
 		return findings
 	}

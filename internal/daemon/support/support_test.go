@@ -10,7 +10,8 @@ import (
 
 func TestFilter(t *testing.T) {
 	var f Filter
-	f.HideValues("name = 'node1'\n# old = 'comment'\nenv = { A = \"quo\\\"ted\", B = '/Base64Secret', C = 'on', D = 123456 }\npath = '/etc/none.conf'\nopen = \"unclosed\r\nuser = 'keyferry'", "node1 /usr/bin/keyferry")
+	f.HideValues("name = 'node1'\n# old = 'comment'\nenv = { A = \"quo\\\"ted\", B = '/Base64Secret', C = 'on', D = 123456 }\n"+
+		"path = '/etc/none.conf'\nopen = \"unclosed\r\nuser = 'keyferry'", "node1 /usr/bin/keyferry")
 	for text, want := range map[string]string{
 		"node1 keyferry on comment /etc/none.conf":                       "node1 keyferry on comment /etc/none.conf",
 		`quo"ted error="quo\"ted" /Base64Secret 123456 unclosed`:         `(hidden) error="(hidden)" (hidden) (hidden) (hidden)`,
@@ -44,8 +45,10 @@ func TestUnitFiles(t *testing.T) {
 	for path, text := range map[string]string{
 		lib + "/" + Unit:               "[Service]\nExecStart=/usr/bin/keyferry serve --config /etc/k.toml\nProtectSystem=full\n",
 		lib + "/" + Unit + ".d/a.conf": "[Service]\nUser=overridden\n",
-		etc + "/" + Unit + ".d/a.conf": "\ufeff[Service]\r\n# Environment=OLD=secret0\r\nEnvironment=\r\nEnvironment = A=secret1 \\\r\n; a comment\r\n  User=secret2\r\nEnviroment=B=secret3\r\nsecret4\r\n" +
-			"SetCredential=pin:secret5\r\nExecStartPre=/opt/hsm/login --pin secret6\r\nExecStartPost=/usr/bin/keyferry status ; /opt/login secret7\r\nLoadCredential=pin:/etc/pin",
+		etc + "/" + Unit + ".d/a.conf": "\ufeff[Service]\r\n# Environment=OLD=secret0\r\nEnvironment=\r\n" +
+			"Environment = A=secret1 \\\r\n; a comment\r\n  User=secret2\r\nEnviroment=B=secret3\r\nsecret4\r\n" +
+			"SetCredential=pin:secret5\r\nExecStartPre=/opt/hsm/login --pin secret6\r\n" +
+			"ExecStartPost=/usr/bin/keyferry status ; /opt/login secret7\r\nLoadCredential=pin:/etc/pin",
 	} {
 		os.MkdirAll(filepath.Dir(path), 0o700)
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

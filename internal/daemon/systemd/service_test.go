@@ -23,7 +23,8 @@ func TestParseUnit(t *testing.T) {
 	if !reflect.DeepEqual(u, want) {
 		t.Errorf("got  %+v\nwant %+v", u, want)
 	}
-	if !u.Hides("/home/a") || u.Hides("/homes") || !u.Protects("/etc/keyferry") || u.Protects("/etc/keyferry/backups/") || !u.Provides("/run/keyferry/codes") || u.Provides("/var/lib/keyferry-softhsm") {
+	if !u.Hides("/home/a") || u.Hides("/homes") || !u.Protects("/etc/keyferry") || u.Protects("/etc/keyferry/backups/") ||
+		!u.Provides("/run/keyferry/codes") || u.Provides("/var/lib/keyferry-softhsm") {
 		t.Error("a path is on the wrong side of a directory")
 	}
 

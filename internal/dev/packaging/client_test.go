@@ -69,7 +69,9 @@ func TestClientUnits(t *testing.T) {
 // TestClientDpkg is TestDpkg for the client, beside the package of a node.
 func TestClientDpkg(t *testing.T) {
 	onlyThorough(t)
-	args := []string{"unshare", "--mount", "--net", "sh", "internal/dev/packaging/testdata/dpkg-client.sh", t.TempDir(), packageOf(t, client).deb, thePackage(t).deb}
+	args := []string{
+		"unshare", "--mount", "--net", "sh", "internal/dev/packaging/testdata/dpkg-client.sh", t.TempDir(), packageOf(t, client).deb, thePackage(t).deb,
+	}
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}

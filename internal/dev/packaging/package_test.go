@@ -108,7 +108,8 @@ func TestLinksOfTheManual(t *testing.T) {
 	}
 
 	// The scripts, the unit and the configuration file name documents by their paths.
-	for _, path := range strings.Fields(run(t, ".", "grep", "-rhoE", "/"+docDir+`/[a-z/-]+\.[a-z]+|\$guides/[a-z-]+\.md`, "packaging/debian", "packaging/root", "packaging/keyferry.service", "packaging/keyferry.toml")) {
+	for _, path := range strings.Fields(run(t, ".", "grep", "-rhoE", "/"+docDir+`/[a-z/-]+\.[a-z]+|\$guides/[a-z-]+\.md`,
+		"packaging/debian", "packaging/root", "packaging/keyferry.service", "packaging/keyferry.toml")) {
 		if _, err := os.Stat(b.root.path(strings.Replace(path, "$guides", docDir+"/guides", 1))); err != nil {
 			t.Errorf("%s is named, but is not in the package", path)
 		}
@@ -127,7 +128,8 @@ func TestLintian(t *testing.T) {
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
-	scripts := strings.Fields(run(t, ".", "grep", "-rlE", `^#!/(bin/|usr/bin/env )(ba)?sh$`, "packaging", "internal/dev/packaging/testdata", "pkcs11/build", ".ci"))
+	scripts := strings.Fields(run(t, ".", "grep", "-rlE", `^#!/(bin/|usr/bin/env )(ba)?sh$`, "packaging",
+		"internal/dev/packaging/testdata", "pkcs11/build", ".ci"))
 	run(t, ".", "shellcheck", append(scripts, "packaging/installtest/machines.sh", "packaging/installtest/steps.sh")...)
 }
 

@@ -106,7 +106,8 @@ func TestReleaseModules(t *testing.T) {
 		{"glibc 2.28", "amd64", target{"amd64", glibc}, []string{old + "/ld-linux-x86-64.so.2", "--inhibit-cache", "--library-path", old}},
 		{"glibc 2.28 on arm64", "arm64", target{"arm64", glibc}, []string{hsmtest.Tool(t, "qemu-aarch64-static"), "-L", sysroot(t, "arm64")}},
 		{"musl", "amd64_musl", target{"amd64", musl}, []string{"/lib/ld-musl-x86_64.so.1"}},
-		{"musl on arm64", "arm64_musl", target{"arm64", musl}, []string{hsmtest.Tool(t, "qemu-aarch64-static"), "-L", arm64Root(t), arm64Root(t) + "/lib/aarch64-linux-musl/libc.so"}},
+		{"musl on arm64", "arm64_musl", target{"arm64", musl},
+			[]string{hsmtest.Tool(t, "qemu-aarch64-static"), "-L", arm64Root(t), arm64Root(t) + "/lib/aarch64-linux-musl/libc.so"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := unpackArchives(t, "keyferry-client_*_linux_"+c.archive+".tar.gz")

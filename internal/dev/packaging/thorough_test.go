@@ -173,10 +173,12 @@ func TestDpkg(t *testing.T) {
 	b := thePackage(t)
 	dir := t.TempDir()
 	// The same files in a later version.
-	run(t, dir, "sh", "-c", `cp -a "$0" next && sed -i 's/^Version: .*/Version: 999/' next/DEBIAN/control && dpkg-deb -Znone --root-owner-group -b next next.deb`, string(b.root))
+	run(t, dir, "sh", "-c", `cp -a "$0" next && sed -i 's/^Version: .*/Version: 999/' next/DEBIAN/control && dpkg-deb -Znone --root-owner-group -b next next.deb`,
+		string(b.root))
 	args := []string{"unshare", "--mount", "--net", "sh", "internal/dev/packaging/testdata/dpkg.sh", t.TempDir(), b.deb, dir + "/next.deb"}
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}
-	contains(t, run(t, ".", args[0], args[1:]...), "installed and not started", "restart it yourself", "The purge of Keyferry has kept", "Move a node to the package")
+	contains(t, run(t, ".", args[0], args[1:]...),
+		"installed and not started", "restart it yourself", "The purge of Keyferry has kept", "Move a node to the package")
 }

@@ -14,7 +14,9 @@ import (
 // git runs git without the user's settings.
 func git(t *testing.T, dir, date string, args ...string) {
 	t.Helper()
-	run(t, dir, "env", append([]string{"GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=" + date, "git", "-c", "user.name=Test", "-c", "user.email=test@example.org"}, args...)...)
+	run(t, dir, "env", append([]string{
+		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=" + date, "git", "-c", "user.name=Test", "-c", "user.email=test@example.org",
+	}, args...)...)
 }
 
 // TestVersionsRise follows a repository from its first commit through its releases, and asks dpkg for the order.

@@ -110,7 +110,13 @@ func NewCard(t testing.TB, curve elliptic.Curve, pin string) *Card {
 
 	// If the FASC-N begins with 9999, OpenSC takes the serial number from the GUID.
 	fascn := unhex("d4e739da739ced39ce739d836858210842108421c84210c3eb")
-	c.objects[holderObject] = tlv.Encode(0x53, tlv.Encode(0x30, fascn), tlv.Encode(0x34, random(16)), tlv.Encode(0x35, []byte("20991231")), tlv.Encode(0x3e), tlv.Encode(0xfe))
+	c.objects[holderObject] = tlv.Encode(0x53,
+		tlv.Encode(0x30, fascn),
+		tlv.Encode(0x34, random(16)),
+		tlv.Encode(0x35, []byte("20991231")),
+		tlv.Encode(0x3e),
+		tlv.Encode(0xfe),
+	)
 	return c
 }
 

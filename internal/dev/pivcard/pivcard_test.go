@@ -42,7 +42,8 @@ func TestYubiKey(t *testing.T) {
 		return b
 	}
 
-	if err := manager("ff"+ManagementKey[2:], "--keypairgen", "--key-type", "EC:prime256v1", "--id", "01").Run(); err == nil || c.PublicKey(Authentication) != nil {
+	if err := manager("ff"+ManagementKey[2:], "--keypairgen", "--key-type", "EC:prime256v1", "--id", "01").Run(); err == nil ||
+		c.PublicKey(Authentication) != nil {
 		t.Errorf("a wrong management key has created a key: %v", err)
 	}
 

@@ -86,9 +86,10 @@ var (
 	markdownCode  = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`|\\]\\([^)]*\\)")
 	comments      = regexp.MustCompile(`(?s)\{\{(- )?/\*.*?\*/( -)?\}\}`)
 	actions       = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
-	nameAttribute = regexp.MustCompile(`\b(id|name|value|class|href|action|formaction|for|type|autocomplete|aria-(labelledby|describedby))="[^"]*"|<code>.*?</code>`)
-	scriptLine    = regexp.MustCompile(`.+`)
-	quoted        = regexp.MustCompile("\"[^\"\n]*\"|`[^`\n]*`")
+	nameAttribute = regexp.MustCompile(
+		`\b(id|name|value|class|href|action|formaction|for|type|autocomplete|aria-(labelledby|describedby))="[^"]*"|<code>.*?</code>`)
+	scriptLine = regexp.MustCompile(`.+`)
+	quoted     = regexp.MustCompile("\"[^\"\n]*\"|`[^`\n]*`")
 )
 
 func pageWords(page string) string {

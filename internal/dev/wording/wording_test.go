@@ -130,7 +130,9 @@ func TestMessagesAreShort(t *testing.T) {
 // TestChecker makes sure that the other tests do not pass because they see nothing.
 func TestChecker(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"README.md", "assets/static/", "assets/templates/", "cluster/", "cmd/", "docs/api/", "docs/guides/", "internal/cluster/fsm/", "node/", "packaging/"} {
+	for _, dir := range []string{
+		"README.md", "assets/static/", "assets/templates/", "cluster/", "cmd/", "docs/api/", "docs/guides/", "internal/cluster/fsm/", "node/", "packaging/",
+	} {
 		if !slices.ContainsFunc(readAll(t), func(x text) bool { return strings.HasPrefix(x.file, dir) && len(x.words) > 40 }) {
 			t.Errorf("no sentence of %s was read", dir)
 		}

@@ -32,7 +32,14 @@ func newParty(name string) party {
 func (by party) certifies(t *testing.T, p party, days int, changes ...func(c, issuer *x509.Certificate)) *Certificate {
 	t.Helper()
 	template := func(p party) *x509.Certificate {
-		return &x509.Certificate{Subject: pkix.Name{CommonName: p.name}, SubjectKeyId: p.key[32:40], NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, days), IsCA: true, BasicConstraintsValid: true}
+		return &x509.Certificate{
+			Subject:               pkix.Name{CommonName: p.name},
+			SubjectKeyId:          p.key[32:40],
+			NotBefore:             time.Now().AddDate(-1, 0, 0),
+			NotAfter:              time.Now().AddDate(0, 0, days),
+			IsCA:                  true,
+			BasicConstraintsValid: true,
+		}
 	}
 
 	c := template(p)

@@ -42,7 +42,8 @@ func TestNames(t *testing.T) {
 	}
 
 	plain := dn(rdn(CommonName, asn1.PrintableString, "Root CA"))
-	if !plain.Equal(dn(rdn(CommonName, asn1.UTF8String, " root  ca "))) || plain.Equal(dn(rdn(CommonName, asn1.UTF8String, "RootCA"))) || plain.Equal(dn(rdn(Unit, asn1.PrintableString, "Root CA"))) {
+	if !plain.Equal(dn(rdn(CommonName, asn1.UTF8String, " root  ca "))) || plain.Equal(dn(rdn(CommonName, asn1.UTF8String, "RootCA"))) ||
+		plain.Equal(dn(rdn(Unit, asn1.PrintableString, "Root CA"))) {
 		t.Error("names are not compared as OpenSSL does")
 	}
 }
@@ -52,12 +53,28 @@ func sample(t testing.TB) (*Certificate, ed25519.PrivateKey) {
 	public, key, _ := ed25519.GenerateKey(rand.Reader)
 	_, network, _ := net.ParseCIDR("10.0.0.0/8")
 	policy, _ := x509.ParseOID("2.25.329800735698586629295641978511506172918")
-	template := &x509.Certificate{SerialNumber: big.NewInt(5), Subject: pkix.Name{CommonName: "CA"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(30, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 2, KeyUsage: x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		DNSNames: []string{"a.example", "odd name"}, IPAddresses: []net.IP{net.ParseIP("::1")}, URIs: []*url.URL{{Scheme: "spiffe", Host: "example"}},
-		PermittedDNSDomains: []string{"example"}, PermittedIPRanges: []*net.IPNet{network}, ExcludedEmailAddresses: []string{".example.org"},
-		Policies: []x509.OID{policy}, CRLDistributionPoints: []string{"http://example/a.crl"}, OCSPServer: []string{"http://example/ocsp"}, IssuingCertificateURL: []string{"http://example/a.crt"},
-		ExtraExtensions: []pkix.Extension{{Id: stdasn1.ObjectIdentifier{1, 2, 3}, Value: encode(asn1.UTF8String, []byte("text"))}}}
+	template := &x509.Certificate{
+		SerialNumber:           big.NewInt(5),
+		Subject:                pkix.Name{CommonName: "CA"},
+		NotBefore:              time.Now(),
+		NotAfter:               time.Now().AddDate(30, 0, 0),
+		IsCA:                   true,
+		BasicConstraintsValid:  true,
+		MaxPathLen:             2,
+		KeyUsage:               x509.KeyUsageCertSign,
+		ExtKeyUsage:            []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		DNSNames:               []string{"a.example", "odd name"},
+		IPAddresses:            []net.IP{net.ParseIP("::1")},
+		URIs:                   []*url.URL{{Scheme: "spiffe", Host: "example"}},
+		PermittedDNSDomains:    []string{"example"},
+		PermittedIPRanges:      []*net.IPNet{network},
+		ExcludedEmailAddresses: []string{".example.org"},
+		Policies:               []x509.OID{policy},
+		CRLDistributionPoints:  []string{"http://example/a.crl"},
+		OCSPServer:             []string{"http://example/ocsp"},
+		IssuingCertificateURL:  []string{"http://example/a.crt"},
+		ExtraExtensions:        []pkix.Extension{{Id: stdasn1.ObjectIdentifier{1, 2, 3}, Value: encode(asn1.UTF8String, []byte("text"))}},
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
 	if err != nil {
 		t.Fatal(err)
@@ -76,10 +93,17 @@ func TestDescribe(t *testing.T) {
 	for _, f := range c.Describe() {
 		lines = append(lines, f.Name+": "+strings.Join(f.Values, ", "))
 	}
-	for _, want := range []string{"Key usage: certificate signing", "Extended key usage: TLS server", "Basic constraints: CA, path length 2",
-		"Issuer addresses: OCSP http://example/ocsp, certificate http://example/a.crt", "Alternative names: DNS:a.example, DNS:odd name, IP:::1, URI:spiffe://example",
-		"Policies: 2.25.329800735698586629295641978511506172918", "CRL addresses: http://example/a.crl", `Extension 1.2.3: "text"`,
-		"Name constraints: permitted DNS:example, permitted IP:10.0.0.0/8, excluded email:.example.org"} {
+	for _, want := range []string{
+		"Key usage: certificate signing",
+		"Extended key usage: TLS server",
+		"Basic constraints: CA, path length 2",
+		"Issuer addresses: OCSP http://example/ocsp, certificate http://example/a.crt",
+		"Alternative names: DNS:a.example, DNS:odd name, IP:::1, URI:spiffe://example",
+		"Policies: 2.25.329800735698586629295641978511506172918",
+		"CRL addresses: http://example/a.crl",
+		`Extension 1.2.3: "text"`,
+		"Name constraints: permitted DNS:example, permitted IP:10.0.0.0/8, excluded email:.example.org",
+	} {
 		if !slices.Contains(lines, want) {
 			t.Errorf("no line %q in\n%s", want, strings.Join(lines, "\n"))
 		}
@@ -117,14 +141,28 @@ func TestLists(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got := slices.Concat(x.DNSNames, x.EmailAddresses, x.PermittedDNSDomains, x.ExcludedEmailAddresses, []string{x.ExcludedIPRanges[0].String(), x.Policies[0].String()}, x.CRLDistributionPoints, x.OCSPServer, x.IssuingCertificateURL)
-	want := []string{"a.example", "odd name", "xn--bcher-kva.example", "pki@xn--bcher-kva.example", "example.org", "2001:db8::/32", "2.5.29.32.0", "ldap:///CN=a,DC=example?x", "http://example/a.crt"}
+	got := slices.Concat(x.DNSNames, x.EmailAddresses, x.PermittedDNSDomains, x.ExcludedEmailAddresses,
+		[]string{x.ExcludedIPRanges[0].String(), x.Policies[0].String()}, x.CRLDistributionPoints, x.OCSPServer, x.IssuingCertificateURL)
+	want := []string{
+		"a.example", "odd name", "xn--bcher-kva.example", "pki@xn--bcher-kva.example", "example.org", "2001:db8::/32",
+		"2.5.29.32.0", "ldap:///CN=a,DC=example?x", "http://example/a.crt",
+	}
 	if !slices.Equal(got, want) || len(x.IPAddresses)+len(x.URIs)+len(x.PermittedIPRanges) > 0 {
 		t.Errorf("got %q, want %q", got, want)
 	}
 
-	for text, list := range map[string]List{"https://x/": Hosts, "a..b": Hosts, "10.0.0.0/8": Hosts, "ü@example": Hosts, "10.0.0.1/8": Permitted, "10.0.0.1": Permitted, "*.example": Permitted,
-		"1.x": PolicyIDs, "example/a.crl": CRLs, "javascript:x": OCSPURLs} {
+	for text, list := range map[string]List{
+		"https://x/":    Hosts,
+		"a..b":          Hosts,
+		"10.0.0.0/8":    Hosts,
+		"ü@example":     Hosts,
+		"10.0.0.1/8":    Permitted,
+		"10.0.0.1":      Permitted,
+		"*.example":     Permitted,
+		"1.x":           PolicyIDs,
+		"example/a.crl": CRLs,
+		"javascript:x":  OCSPURLs,
+	} {
 		if _, err := list.Set(nil, []string{text}); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -149,7 +187,8 @@ func TestExceeds(t *testing.T) {
 
 	named := &Certificate{Subject: dn(rdn(CommonName, asn1.UTF8String, "www.example.net"), rdn(emailAddress, asn1.IA5String, "a@example.net"))}
 	named.Extensions, _ = Permitted.Set(nil, []string{"10.0.0.0/7", "10.1.0.0/16"})
-	if e := named.Exceeds(ca); !slices.Equal(e.Outside, []string{"DNS:www.example.net", "email:a@example.net"}) || !slices.Equal(e.Wider, []string{"IP:10.0.0.0/7"}) {
+	if e := named.Exceeds(ca); !slices.Equal(e.Outside, []string{"DNS:www.example.net", "email:a@example.net"}) ||
+		!slices.Equal(e.Wider, []string{"IP:10.0.0.0/7"}) {
 		t.Errorf("names in the subject: %+v", e)
 	}
 }

@@ -57,7 +57,11 @@ func (w workshop) parse(der []byte) *Certificate {
 
 func TestSignaturesOfOpenSSL(t *testing.T) {
 	w := newWorkshop(t)
-	const rsa, ec, pss = "-algorithm RSA -pkeyopt rsa_keygen_bits:", "-algorithm EC -pkeyopt ec_paramgen_curve:", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
+	const (
+		rsa = "-algorithm RSA -pkeyopt rsa_keygen_bits:"
+		ec  = "-algorithm EC -pkeyopt ec_paramgen_curve:"
+		pss = "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
+	)
 	w.run("genpkey -genparam -algorithm DSA -pkeyopt dsa_paramgen_bits:1024 -out dsa.parameters")
 	keys := map[string]string{
 		"rsa": rsa + "1536", "odd": rsa + "1025", "small": rsa + "512", "exponent": rsa + "1024 -pkeyopt rsa_keygen_pubexp:4294967311",
@@ -103,7 +107,8 @@ func TestSignaturesOfOpenSSL(t *testing.T) {
 		root := w.parse(w.read("root"))
 		err := root.CheckSignature(root)
 		e, named := errors.AsType[*AlgorithmError](err)
-		if name := AlgorithmName(root.Algorithm); name != c.name || !root.SelfSigned() || (c.problem == "" && err != nil) || (c.problem != "" && !(named && strings.Contains(e.Error(), c.problem))) {
+		if name := AlgorithmName(root.Algorithm); name != c.name || !root.SelfSigned() || (c.problem == "" && err != nil) ||
+			(c.problem != "" && !(named && strings.Contains(e.Error(), c.problem))) {
 			t.Errorf("%s %s: %q, self-signed: %t, %v", c.key, c.how, name, root.SelfSigned(), err)
 		}
 		if named && !e.Refused {

@@ -125,7 +125,13 @@ func (n Needs) Marking(step string) Needs {
 // ViewOf describes the domain of a slot, without Needs.
 func ViewOf(s *fsm.State, label string) View {
 	slot := s.Labeled(label)
-	v := View{Slot: label, Check: fsm.CheckValue(slot.Domain.ID), Domain: slot.Domain, Opens: slot.Domain.ID != "" && slot.Domain.Opens(s.Backup), Tokens: []Seat{}}
+	v := View{
+		Slot:   label,
+		Check:  fsm.CheckValue(slot.Domain.ID),
+		Domain: slot.Domain,
+		Opens:  slot.Domain.ID != "" && slot.Domain.Opens(s.Backup),
+		Tokens: []Seat{},
+	}
 	v.Domain.Sealed = fsm.SealedDomain{}
 	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {

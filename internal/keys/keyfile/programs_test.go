@@ -52,7 +52,8 @@ func samples() (list []sample) {
 		`(printf '{"key": "'; cat ec.key chain.pem | sed -z 's/\n/\\n/g'; echo '"}') >file`)
 	add(sample{password: "secret"},
 		"p12 -nocerts", "p8", "p8 -outform DER", "p8 -scrypt", "p8 -v2 des3", "p8 -v2 rc2", "p8 -v2 rc2-40", "p8 -v1 PBE-SHA1-3DES", "p8 -v1 PBE-MD5-DES",
-		"p8 -v2prf hmacWithSHA1", "p8 -v2prf hmacWithSHA224", "p8 -v2prf hmacWithSHA384", "p8 -v2prf hmacWithSHA512", "p8 -v2prf hmacWithSHA512-224", "p8 -v2prf hmacWithMD5",
+		"p8 -v2prf hmacWithSHA1", "p8 -v2prf hmacWithSHA224", "p8 -v2prf hmacWithSHA384", "p8 -v2prf hmacWithSHA512",
+		"p8 -v2prf hmacWithSHA512-224", "p8 -v2prf hmacWithMD5",
 		"openssl ec -in ec.key -aes128 -passout pass:secret -out file", "openssl ec $legacy -in ec.key -des -passout pass:secret -out file",
 		`openssl ec -in ec.key -aes256 -passout pass:secret | tr '\n' ' ' >file`, `openssl ec -in ec.key -aes192 -passout pass:secret | sed 's/.*/\t&\r/' >file`,
 		"certtool --to-p8 --load-privkey ec.key --password secret --outfile file", "ssh ec -N secret")
@@ -61,7 +62,8 @@ func samples() (list []sample) {
 		"openssl ec -in ec.key -no_public -out file", "openssl ec -in ec.key -conv_form compressed -out file", "openssl ec -in ec.key -param_enc explicit -out file",
 		"openssl ec -in ec.key -param_enc explicit | openssl pkey -out file", "(openssl ecparam -name prime256v1; openssl ec -in ec.key) >file",
 		"certtool -k --infile ec.key --outfile file", "ssh ec -N ''")
-	add(sample{key: "rsa"}, "cp rsa.key file", "openssl rsa -in rsa.key -traditional -text -out file", "openssl rsa -in rsa.key -traditional -outform DER -out file", "ssh rsa -N ''")
+	add(sample{key: "rsa"}, "cp rsa.key file", "openssl rsa -in rsa.key -traditional -text -out file",
+		"openssl rsa -in rsa.key -traditional -outform DER -out file", "ssh rsa -N ''")
 	add(sample{key: "rsa", password: "secret"}, "openssl rsa -in rsa.key -traditional -des3 -passout pass:secret -out file")
 	add(sample{key: "rsa", chain: "rsa.pem", password: "secret"}, "cp rsa.p12 file")
 	for _, curve := range []string{"P-224", "P-384", "P-521", "secp256k1", "brainpoolP256r1", "brainpoolP384t1", "brainpoolP512r1"} {
@@ -219,7 +221,8 @@ func TestNothingIsDropped(t *testing.T) {
 func TestPSS(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
-	d.run("new -algorithm RSA-PSS -pkeyopt rsa_keygen_bits:1024 -pkeyopt rsa_pss_keygen_md:sha256; p8 -in new.key; openssl req -x509 -key new.key -subj /CN=PSS >>file", "")
+	d.run("new -algorithm RSA-PSS -pkeyopt rsa_keygen_bits:1024 -pkeyopt rsa_pss_keygen_md:sha256; p8 -in new.key; "+
+		"openssl req -x509 -key new.key -subj /CN=PSS >>file", "")
 	key, err := read(d.bytes("file"), "", "secret")
 	if err != nil || !key.PSS || len(key.Own) != 1 {
 		t.Fatalf("%v, or not marked, or without its certificate", err)

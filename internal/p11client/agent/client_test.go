@@ -67,7 +67,8 @@ func TestRenewal(t *testing.T) {
 		}
 		briefly(t, config, time.Second)
 		e := stored(t, config)
-		if !e.Certificate.Leaf.Equal(next.Leaf) || !e.Previous.Leaf.Equal(first) || e.Next != nil || bytes.Equal(next.Leaf.RawSubjectPublicKeyInfo, first.RawSubjectPublicKeyInfo) {
+		if !e.Certificate.Leaf.Equal(next.Leaf) || !e.Previous.Leaf.Equal(first) || e.Next != nil ||
+			bytes.Equal(next.Leaf.RawSubjectPublicKeyInfo, first.RawSubjectPublicKeyInfo) {
 			t.Fatal("the renewal was not finished with a new key")
 		}
 

@@ -44,8 +44,16 @@ func newFake(t *testing.T) *fake {
 	spki, err := x509.MarshalPKIXPublicKey(public)
 	must(t, err)
 	f := &fake{key: private, objects: []p11client.Object{{Class: p11client.PrivateKey, Ref: "f1", Label: "ca", Value: spki, Usage: p11client.UseSign}},
-		welcome: p11client.Welcome{Client: "ejbca", Cluster: "pki", Slot: "issuing", Rights: []p11client.Right{p11client.RightSign}, Index: 100, Current: true, Node: "a",
-			Nodes: []p11client.Node{{Name: "a", Address: "a:443", HasSlot: true}, {Name: "b", Address: "b:443", HasSlot: true}}}}
+		welcome: p11client.Welcome{
+			Client:  "ejbca",
+			Cluster: "pki",
+			Slot:    "issuing",
+			Rights:  []p11client.Right{p11client.RightSign},
+			Index:   100,
+			Current: true,
+			Node:    "a",
+			Nodes:   []p11client.Node{{Name: "a", Address: "a:443", HasSlot: true}, {Name: "b", Address: "b:443", HasSlot: true}},
+		}}
 	t.Cleanup(f.disconnect)
 
 	registered := func() (p11client.Welcome, error) {

@@ -59,7 +59,8 @@ func testDeriving(p program) {
 	short, err := derive(pkcs11.CKD_NULL, partner.Point(), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES), attr(pkcs11.CKA_VALUE_LEN, 16))
 	p.ok(err)
 	public, _ := pubkey.Parse(p.value(k.public, pkcs11.CKA_PUBLIC_KEY_INFO))
-	if got := p.value(whole, pkcs11.CKA_VALUE); !bytes.Equal(pubkey.Trim(got), partner.Secret(public)) || !bytes.Equal(p.value(short, pkcs11.CKA_VALUE), got[16:]) {
+	if got := p.value(whole, pkcs11.CKA_VALUE); !bytes.Equal(pubkey.Trim(got), partner.Secret(public)) ||
+		!bytes.Equal(p.value(short, pkcs11.CKA_VALUE), got[16:]) {
 		p.Errorf("the secret is %x", got)
 	}
 

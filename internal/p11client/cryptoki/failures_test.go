@@ -25,7 +25,8 @@ func TestRefusalsAreReported(t *testing.T) {
 		request []byte
 		says    string
 	}{
-		"a function":          {request(protocol, "C_DeriveKey", login), `C_DeriveKey: ECDH needs the right "derive", which a crypto officer can grant (CKR_FUNCTION_NOT_SUPPORTED)`},
+		"a function": {request(protocol, "C_DeriveKey", login),
+			`C_DeriveKey: ECDH needs the right "derive", which a crypto officer can grant (CKR_FUNCTION_NOT_SUPPORTED)`},
 		"an unknown function": {request(protocol, "C_SignRecover", login), "C_SignRecover: Keyferry does not offer"},
 		"a mechanism":         {request(protocol, "C_SignInit", login, field{number: pkcs11.CKM_RSA_X_509}, field{}, field{}), "mechanism 0x3"},
 		"a malformed request": {request(protocol, "C_SignInit", login), "malformed"},

@@ -343,7 +343,8 @@ func testDecryption(p program) {
 		return err
 	}
 
-	foreign, err := rsa.EncryptOAEPWithOptions(rand.Reader, k.key.(*rsa.PublicKey), message, &rsa.OAEPOptions{Hash: crypto.SHA256, MGFHash: crypto.SHA1, Label: []byte("label")})
+	foreign, err := rsa.EncryptOAEPWithOptions(rand.Reader, k.key.(*rsa.PublicKey), message,
+		&rsa.OAEPOptions{Hash: crypto.SHA256, MGFHash: crypto.SHA1, Label: []byte("label")})
 	p.ok(err)
 	p.ok(decrypt(oaep, foreign))
 	p.want(pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE, decrypt(oaep, foreign[1:]))
@@ -410,7 +411,8 @@ func testTokenObjects(p program) {
 	p.ok(p.sign(k.private))
 	p.ok(p.SetAttributeValue(p.session, k.private, attributes{id}))
 	p.ok(p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "not UTF-8: \xff")}))
-	certificate, err := p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), onToken, id, attr(pkcs11.CKA_VALUE, p.certificate(k))})
+	certificate, err := p.CreateObject(p.session,
+		attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), onToken, id, attr(pkcs11.CKA_VALUE, p.certificate(k))})
 	p.ok(err)
 
 	for _, c := range []struct {
@@ -527,7 +529,8 @@ func testRefusals(p program) {
 
 	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_DES3_KEY_GEN), nil)))
 	for _, class := range []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA} {
-		p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, class), onToken, attr(pkcs11.CKA_VALUE, message)})))
+		p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID,
+			second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, class), onToken, attr(pkcs11.CKA_VALUE, message)})))
 	}
 
 	if log := p.agent.log.String(); !strings.Contains(log, `function=C_WrapKey result=CKR_FUNCTION_NOT_SUPPORTED reason="clients cannot wrap`) ||

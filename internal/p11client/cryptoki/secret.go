@@ -252,7 +252,8 @@ func secretToGenerate(typ uint64, t template) (g p11client.Generate, err error) 
 	}
 
 	if g.Usage&^p11client.UseVerify == 0 {
-		return g, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "clients could not use this secret key: an AES key must encrypt, decrypt or wrap, and an HMAC key must sign")
+		return g, refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT,
+			"clients could not use this secret key: an AES key must encrypt, decrypt or wrap, and an HMAC key must sign")
 	}
 	return g, nil
 }

@@ -97,7 +97,8 @@ func testCiphers(p program) {
 			r    p11client.Secret
 			fits bool
 		}{
-			{pkcs11.NewMechanism(pkcs11.CKM_AES_GCM, gcm), p11client.Secret{Scheme: p11client.AESGCM, IV: iv[:12], AAD: []byte("context"), Data: plain}, size <= p11client.MaxSecret},
+			{pkcs11.NewMechanism(pkcs11.CKM_AES_GCM, gcm), p11client.Secret{Scheme: p11client.AESGCM, IV: iv[:12], AAD: []byte("context"), Data: plain},
+				size <= p11client.MaxSecret},
 			{pkcs11.NewMechanism(pkcs11.CKM_AES_CBC, iv), p11client.Secret{Scheme: p11client.AESCBC, IV: iv, Data: plain}, padding == aes.BlockSize},
 			{pkcs11.NewMechanism(pkcs11.CKM_AES_CBC_PAD, iv),
 				p11client.Secret{Scheme: p11client.AESCBC, IV: iv, Data: slices.Concat(plain, bytes.Repeat([]byte{byte(padding)}, padding))}, true},
@@ -165,7 +166,11 @@ func testSecretKeys(p program) {
 		p.Errorf("%x, %v", mac, err)
 	}
 
-	for rv, text := range map[uint][]byte{pkcs11.CKR_OK: message, pkcs11.CKR_SIGNATURE_INVALID: message[1:], pkcs11.CKR_DATA_LEN_RANGE: make([]byte, p11client.MaxSecret+1)} {
+	for rv, text := range map[uint][]byte{
+		pkcs11.CKR_OK:                message,
+		pkcs11.CKR_SIGNATURE_INVALID: message[1:],
+		pkcs11.CKR_DATA_LEN_RANGE:    make([]byte, p11client.MaxSecret+1),
+	} {
 		p.ok(p.VerifyInit(p.session, mech(pkcs11.CKM_SHA256_HMAC), key))
 		p.want(rv, p.Verify(p.session, text, want))
 	}
@@ -199,8 +204,10 @@ func testTemplates(p program) {
 		rv uint
 	}{
 		{attr(pkcs11.CKA_DESTROYABLE, false), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID}, {attr(pkcs11.CKA_MODIFIABLE, false), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
-		{attr(pkcs11.CKA_ALWAYS_AUTHENTICATE, true), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID}, {attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
-		{attr(pkcs11.CKA_ALLOWED_MECHANISMS, pkcs11.CKM_ECDSA), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID}, {attr(pkcs11.CKA_END_DATE, "20300101"), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
+		{attr(pkcs11.CKA_ALWAYS_AUTHENTICATE, true), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
+		{attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
+		{attr(pkcs11.CKA_ALLOWED_MECHANISMS, pkcs11.CKM_ECDSA), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
+		{attr(pkcs11.CKA_END_DATE, "20300101"), pkcs11.CKR_ATTRIBUTE_VALUE_INVALID},
 		{attr(pkcs11.CKA_SIGN, false), pkcs11.CKR_TEMPLATE_INCONSISTENT}, {attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), pkcs11.CKR_TEMPLATE_INCONSISTENT},
 		{attr(pkcs11.CKA_CLASS, pkcs11.CKO_DATA), pkcs11.CKR_TEMPLATE_INCONSISTENT}, {attr(pkcs11.CKA_VENDOR_DEFINED, true), pkcs11.CKR_ATTRIBUTE_TYPE_INVALID},
 		{attr(pkcs11.CKA_DESTROYABLE, true), pkcs11.CKR_OK}, {attr(pkcs11.CKA_UNWRAP, true), pkcs11.CKR_OK}, {attr(pkcs11.CKA_SENSITIVE, false), pkcs11.CKR_OK},

@@ -229,7 +229,9 @@ func TestFailOver(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	for _, code := range []p11client.Code{p11client.Invalid, p11client.WrongPIN, p11client.BadCiphertext, p11client.RightDenied, p11client.UseDenied, "of a later version"} {
+	for _, code := range []p11client.Code{
+		p11client.Invalid, p11client.WrongPIN, p11client.BadCiphertext, p11client.RightDenied, p11client.UseDenied, "of a later version",
+	} {
 		inRig(t, string(code), func(r *rig) {
 			r.a.fail("sign", code)
 			_, _, err := r.trySign("k")

@@ -140,7 +140,7 @@ func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 		}
 	}
 
-	var later error // a conflict that ends by itself; reported only if there is no lasting one
+	var later error // a temporary conflict; reported only if there is no lasting one
 	for node, inv := range v.inventories() {
 		for fp, other := range inv.Keys {
 			switch name, err := conflict(other); {

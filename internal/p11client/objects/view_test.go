@@ -37,7 +37,16 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: uint(i)}, Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte(name), Label: name, Public: spki, Usage: hsm.UseSign, Extractable: true})
+		o.Keys = append(o.Keys, hsm.Key{
+			Ref:         hsm.Ref{Handle: uint(i)},
+			Class:       hsm.PrivateKey,
+			Type:        "Ed25519",
+			ID:          []byte(name),
+			Label:       name,
+			Public:      spki,
+			Usage:       hsm.UseSign,
+			Extractable: true,
+		})
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: []byte(name), Label: name, DER: der})
 	}
 

@@ -244,7 +244,15 @@ func (w *world) begin(id, node, severity string) {
 		if _, exists := w.problems[id]; !exists {
 			w.history[id] = append(w.history[id], span{from: time.Now()})
 		}
-		w.problems[id] = Problem{ID: id, Kind: id, Node: node, Witness: node, Severity: severity, Wording: Wording{Text: "plain"}, Labeled: Wording{Text: "with a label"}}
+		w.problems[id] = Problem{
+			ID:       id,
+			Kind:     id,
+			Node:     node,
+			Witness:  node,
+			Severity: severity,
+			Wording:  Wording{Text: "plain"},
+			Labeled:  Wording{Text: "with a label"},
+		}
 	})
 }
 

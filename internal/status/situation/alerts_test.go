@@ -21,7 +21,13 @@ func TestGroupingLosesNothing(t *testing.T) {
 	pick := func(list ...string) string { return list[random.IntN(len(list))] }
 	for range 500 {
 		now := time.Now()
-		v := &Situation{Now: now, Node: "a", State: &fsm.State{}, Status: cluster.Status{Quorum: random.IntN(2) == 0}, IdentityEnds: map[string]time.Time{"b": now.Add(-time.Hour)}}
+		v := &Situation{
+			Now:          now,
+			Node:         "a",
+			State:        &fsm.State{},
+			Status:       cluster.Status{Quorum: random.IntN(2) == 0},
+			IdentityEnds: map[string]time.Time{"b": now.Add(-time.Hour)},
+		}
 		var problems []Problem
 		for i := range random.IntN(80) {
 			kind := kinds[all[random.IntN(len(all))].Code]
@@ -79,7 +85,13 @@ func TestManyFindings(t *testing.T) {
 	for i := range maxFindings + 3 { // as during an upgrade, since the nodes have no protocol
 		there.Tasks = append(there.Tasks, issuing.Task{Slot: "ca", Label: "key", Fingerprint: fmt.Sprint(i), Ends: now.Add(-time.Hour)})
 	}
-	here := &Situation{Now: now, Node: "a", State: state, Tasks: there.Tasks[:1], Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}}}
+	here := &Situation{
+		Now:   now,
+		Node:  "a",
+		State: state,
+		Tasks: there.Tasks[:1],
+		Seen:  map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}},
+	}
 	list := here.withPeers(here.CertificateProblems())
 	if last := list[len(list)-1]; len(list) != maxFindings+1 || last.Text != "b has 3 more problems." || last.Severity != Bad {
 		t.Errorf("%d problems, and the last is %+v", len(list), last)

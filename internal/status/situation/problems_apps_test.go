@@ -16,7 +16,11 @@ func TestSigningProblems(t *testing.T) {
 		return fsm.SigningClient{Until: now.Add(left), Signed: map[string]fsm.Signed{"node1": {Count: 1, Last: now.Add(-unused)}}}
 	}
 	v := &Situation{Now: now, State: &fsm.State{SigningClients: map[string]fsm.SigningClient{
-		"soon": client(3*24*time.Hour, time.Hour), "later": client(30*24*time.Hour, time.Hour), "replaced": client(3*24*time.Hour, 8*24*time.Hour), "over": client(-time.Hour, 2*time.Hour), "unused": {Until: now.Add(time.Hour)},
+		"soon":     client(3*24*time.Hour, time.Hour),
+		"later":    client(30*24*time.Hour, time.Hour),
+		"replaced": client(3*24*time.Hour, 8*24*time.Hour),
+		"over":     client(-time.Hour, 2*time.Hour),
+		"unused":   {Until: now.Add(time.Hour)},
 	}}}
 	if got := v.signingProblems(); len(got) != 1 || !strings.HasPrefix(got[0].Text, "The client soon expires in 3 days") {
 		t.Errorf("%+v", got)
@@ -26,10 +30,14 @@ func TestSigningProblems(t *testing.T) {
 func TestCertificateNotRenewed(t *testing.T) {
 	now := time.Now()
 	client := func(days int) fsm.SigningClient {
-		return fsm.SigningClient{Until: now.AddDate(1, 0, 0), Machine: fsm.Machine{Name: "app1", Certificate: fsm.MachineCertificate{Hash: "01", Until: now.AddDate(0, 0, days)}}}
+		return fsm.SigningClient{
+			Until:   now.AddDate(1, 0, 0),
+			Machine: fsm.Machine{Name: "app1", Certificate: fsm.MachineCertificate{Hash: "01", Until: now.AddDate(0, 0, days)}},
+		}
 	}
 	v := &Situation{Now: now, State: &fsm.State{SigningClients: map[string]fsm.SigningClient{"fresh": client(60), "late": client(10), "over": client(-1)}}}
-	if got := v.signingProblems(); len(got) != 2 || !strings.Contains(got[0].Text, "late has not renewed") || !strings.Contains(got[1].Text, "over has not renewed") {
+	if got := v.signingProblems(); len(got) != 2 || !strings.Contains(got[0].Text, "late has not renewed") ||
+		!strings.Contains(got[1].Text, "over has not renewed") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -67,7 +75,8 @@ func TestPostponedRestarts(t *testing.T) {
 		"nginx": {"node2": {Cause: "it waits for its turn"}},
 	}}
 	list := v.postponedRestarts()
-	if len(list) != 1 || list[0].Text != "The restart of application ejbca on node2 and node3 is postponed, because its restart failed on node1." || !strings.Contains(list[0].Remedy, failed.Remedy) {
+	if len(list) != 1 || list[0].Text != "The restart of application ejbca on node2 and node3 is postponed, because its restart failed on node1." ||
+		!strings.Contains(list[0].Remedy, failed.Remedy) {
 		t.Errorf("%+v", list)
 	}
 }

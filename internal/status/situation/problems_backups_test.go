@@ -68,9 +68,13 @@ func TestBackupProblems(t *testing.T) {
 // TestLostMasterKey: the status page says it when no HSM can open keys in escrow any more.
 func TestLostMasterKey(t *testing.T) {
 	v := &Situation{State: &fsm.State{Keys: map[string]map[string]fsm.Inventory{}}}
-	v.State.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}}, Keys: map[string]fsm.Escrowed{"k": {Master: "m"}}}
+	v.State.Escrow = fsm.Escrow{
+		Masters: map[string]fsm.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}},
+		Keys:    map[string]fsm.Escrowed{"k": {Master: "m"}},
+	}
 	list := v.escrowProblems()
-	if len(list) != 1 || list[0].Severity != Bad || list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
+	if len(list) != 1 || list[0].Severity != Bad ||
+		list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
 	}
 	v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}}
@@ -93,7 +97,10 @@ func TestCopyProblems(t *testing.T) {
 		"The copy of the key root in escrow failed its check on node2: it is damaged. Do not rely on it. Add the key to escrow again, on a node that has it.": {
 			time.Second, map[string]fsm.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}}, Keys: map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}}}
+		s := &fsm.State{
+			Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}},
+			Keys:  map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}},
+		}
 		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]fsm.Escrowed{
 			"k":    {Label: "root", Node: "node1", Master: "m", Time: now.Add(-c.age), Checks: c.checks},
 			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {}}}}}

@@ -70,7 +70,8 @@ func (v *Situation) crlProblems() (list []Problem) {
 		case v.State.Renamed(l):
 			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s has an earlier name of the CA.", key))
 		case l.TooLong() && !issuing.CRLDue(c, v.Now):
-			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s is valid for longer than the setting of %s.", key, words.Plural(l.Settings.Days, "day")))
+			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s is valid for longer than the setting of %s.",
+				key, words.Plural(l.Settings.Days, "day")))
 		case c.Scoped && !issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, about(crlExpires).withText("The imported CRL of %s may cover only some certificates.", key))
 		case c.NextUpdate.IsZero():

@@ -25,7 +25,8 @@ func TestAdminTokenCauses(t *testing.T) {
 		if len(list) != 1 {
 			t.Fatalf("%s: %+v", c.cause, list)
 		}
-		if first, _, last := strings.Cut(list[0].Remedy, "from the cluster"); !strings.Contains(list[0].Text, c.cause) || !strings.Contains(first, c.remedy) || !last {
+		if first, _, last := strings.Cut(list[0].Remedy, "from the cluster"); !strings.Contains(list[0].Text, c.cause) ||
+			!strings.Contains(first, c.remedy) || !last {
 			t.Errorf("%s %s", list[0].Text, list[0].Remedy)
 		}
 	}

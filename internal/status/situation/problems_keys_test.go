@@ -21,7 +21,11 @@ func TestGapThatNoCopyCloses(t *testing.T) {
 	}
 
 	for _, c := range []struct{ typ, severity string }{{pubkey.MLDSA65, Warn}, {"EC P-256", Bad}} {
-		v.Coverage = append(v.Coverage, coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Type: c.typ}, Nodes: map[string]coverage.Presence{"soft": coverage.Missing}})
+		v.Coverage = append(v.Coverage, coverage.KeyCoverage{
+			Slot:  "ca",
+			Key:   coverage.KeyName{Type: c.typ},
+			Nodes: map[string]coverage.Presence{"soft": coverage.Missing},
+		})
 		v.Summary = coverage.Summarize(v.Coverage)
 		p := v.missingKeyProblems()[0]
 		if p.Severity != c.severity || !strings.Contains(p.Remedy, "not copied to soft") || strings.Contains(p.Remedy, "automatically") != (c.severity == Bad) {

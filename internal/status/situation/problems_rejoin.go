@@ -15,5 +15,6 @@ func (v *Situation) catchingUpProblem() Problem {
 	if silent := slices.DeleteFunc(slices.Clone(v.WaitsFor), func(n string) bool { return v.Seen[n].Answers }); len(silent) > 0 {
 		p = p.addRemedy("Start or reconnect %s.", words.And(silent))
 	}
-	return p.addRemedy(`If %s was removed or left behind since then, or no other node has the data, stop its daemon and run "keyferry repair --start-over".`, v.thisNode())
+	return p.addRemedy(`If %s was removed or left behind since then, or no other node has the data, stop its daemon and run "keyferry repair --start-over".`,
+		v.thisNode())
 }

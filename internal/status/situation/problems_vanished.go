@@ -28,7 +28,8 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 			continue
 		}
 		list = append(list, p.withText("%s have vanished from slot %s, and no node has them any more: %s.", words.Plural(len(names), "key"), first.Slot, some(names)).
-			addRemedy(`Restore those that are in a backup on their pages, or with "keyferry keys restore". Look for the others in downloaded backups before you confirm their loss.`))
+			addRemedy(`Restore those that are in a backup on their pages, or with "keyferry keys restore". `+
+				`Look for the others in downloaded backups before you confirm their loss.`))
 	}
 
 	return list

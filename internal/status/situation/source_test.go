@@ -154,7 +154,16 @@ func (h *history) step() string {
 			}
 		},
 		"package": func() {
-			p := fsm.Package{ID: node, Slot: label, Source: other, Receivers: slices.Sorted(maps.Keys(s.Nodes)), Keys: []string{fp}, Auto: true, Created: h.now, Expires: soon}
+			p := fsm.Package{
+				ID:        node,
+				Slot:      label,
+				Source:    other,
+				Receivers: slices.Sorted(maps.Keys(s.Nodes)),
+				Keys:      []string{fp},
+				Auto:      true,
+				Created:   h.now,
+				Expires:   soon,
+			}
 			s.Packages = model.Set(s.Packages, p.ID, p)
 		},
 		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp}) },
@@ -199,7 +208,7 @@ func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
 	return lines
 }
 
-// plainBackups judges each key by itself.
+// plainBackups judges each key separately.
 func plainBackups(s *fsm.State) catalog.Coverage {
 	var keys []catalog.Key
 	for slot, held := range s.Keys {

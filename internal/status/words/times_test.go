@@ -9,7 +9,12 @@ import (
 func TestTimes(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for d, want := range map[time.Duration]string{
-		0: "just now", 4 * time.Second: "just now", 59 * time.Second: "59 s ago", 6 * time.Minute: "6 min ago", 26 * time.Hour: "26 h ago", 41 * 24 * time.Hour: "41 days ago",
+		0:                        "just now",
+		4 * time.Second:          "just now",
+		59 * time.Second:         "59 s ago",
+		6 * time.Minute:          "6 min ago",
+		26 * time.Hour:           "26 h ago",
+		41 * 24 * time.Hour:      "41 days ago",
 		3 * 365 * 24 * time.Hour: "3 years ago", -45 * time.Minute: "in 45 min", -7*24*time.Hour + time.Second: "in 7 days",
 	} {
 		if got := Relative(now.Add(-d), now); got != want {

@@ -424,11 +424,12 @@ var backupAdvice = map[catalog.Cause]string{
 		"Allow that mechanism there and create a backup, or copy the key to another node.",
 	catalog.Refused: `The HSM does not wrap such a key, or does not open it again to test it. "keyferry backup create" and "keyferry slots test" name the call. ` +
 		"Allow it on the HSM and repeat both, or back the key up with the HSM's own tools, or replace it with another type.",
-	catalog.NoDomain:  "Only the previous recovery code or smart cards open the key domain of the slot. Relock it; then a backup follows automatically.",
-	catalog.Unproved:  "After a forced recovery or a rollback, backups count only once the recovery code and any smart cards are checked. See the checklist.",
-	catalog.NoCards:   "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
-	catalog.NameTaken: "The key has vanished, and another one has its ID, or a label that they may not share. Rename that one before a restore, or confirm the loss.",
-	catalog.Vanished:  "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",
+	catalog.NoDomain: "Only the previous recovery code or smart cards open the key domain of the slot. Relock it; then a backup follows automatically.",
+	catalog.Unproved: "After a forced recovery or a rollback, backups count only once the recovery code and any smart cards are checked. See the checklist.",
+	catalog.NoCards:  "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
+	catalog.NameTaken: "The key has vanished, and another one has its ID, or a label that they may not share. " +
+		"Rename that one before a restore, or confirm the loss.",
+	catalog.Vanished: "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",
 	catalog.FailedDrill: "After a failed drill, backups of a key count only once a drill has verified it in its slot. " +
 		"Remove the cause that the result names, create a backup, and repeat the drill. Or run one on a node with another HSM.",
 }

@@ -15,7 +15,11 @@ func TestFilter(t *testing.T) {
 	for query, want := range map[string]bool{
 		"": true, "who=anna": true, "who=ann": false, "node=node1": true, "node=node2": false, "act=slot.activate": true, "act=slot": false,
 		"result=refused": true, "result=done": false, "alerts=1": true, "text=PAYMENTS": true, "text=x": false, "since=2026-03-01": true, "since=2026-03-02": false,
-		"until=2026-03-01": true, "until=2026-02-28": false, "since=2026-03-01T12:00:00Z&until=2026-03-01T12:00:00Z": true, "until=2026-03-01T11:59:59Z": false, "text=+wrong+code+": true,
+		"until=2026-03-01": true,
+		"until=2026-02-28": false,
+		"since=2026-03-01T12:00:00Z&until=2026-03-01T12:00:00Z": true,
+		"until=2026-03-01T11:59:59Z":                            false,
+		"text=+wrong+code+":                                     true,
 	} {
 		q, err := url.ParseQuery(query)
 		if err != nil {

@@ -15,7 +15,11 @@ import (
 )
 
 func TestOriginOf(t *testing.T) {
-	for address, want := range map[string]string{"https://Node1.example:443/": "https://node1.example", "https://node1:8443": "https://node1:8443", "https://[::1]:443": "https://[::1]"} {
+	for address, want := range map[string]string{
+		"https://Node1.example:443/": "https://node1.example",
+		"https://node1:8443":         "https://node1:8443",
+		"https://[::1]:443":          "https://[::1]",
+	} {
 		if got := originOf(address); got != want {
 			t.Errorf("%s: %s, want %s", address, got, want)
 		}

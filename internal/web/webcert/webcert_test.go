@@ -91,7 +91,10 @@ func verify(t *testing.T, f Files, leaf string) {
 }
 
 func accepted(t *testing.T) {
-	for _, name := range []string{"fullchain.pem", "reversed.pem", "shuffled.pem", "appended.pem", "joined.pem", "notepad-fullchain.pem", "powershell-fullchain.pem", "fullchain.der", "pem.p7b", "der.p7b"} {
+	for _, name := range []string{
+		"fullchain.pem", "reversed.pem", "shuffled.pem", "appended.pem", "joined.pem", "notepad-fullchain.pem",
+		"powershell-fullchain.pem", "fullchain.der", "pem.p7b", "der.p7b",
+	} {
 		verify(t, Files{name, "leaf.key"}, "leaf")
 	}
 

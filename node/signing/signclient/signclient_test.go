@@ -102,12 +102,24 @@ func TestSigner(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for algorithm, key := range map[x509.SignatureAlgorithm]crypto.Signer{x509.ECDSAWithSHA384: ec, x509.SHA256WithRSA: rsaKey, x509.SHA256WithRSAPSS: rsaKey, x509.PureEd25519: ed} {
+	for algorithm, key := range map[x509.SignatureAlgorithm]crypto.Signer{
+		x509.ECDSAWithSHA384:  ec,
+		x509.SHA256WithRSA:    rsaKey,
+		x509.SHA256WithRSAPSS: rsaKey,
+		x509.PureEd25519:      ed,
+	} {
 		signer, err := node(t, key).Signer(t.Context(), "root 2026")
 		if err != nil {
 			t.Fatal(err)
 		}
-		template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Root"}, NotAfter: time.Now().Add(time.Hour), SignatureAlgorithm: algorithm, IsCA: true, BasicConstraintsValid: true}
+		template := &x509.Certificate{
+			SerialNumber:          big.NewInt(1),
+			Subject:               pkix.Name{CommonName: "Root"},
+			NotAfter:              time.Now().Add(time.Hour),
+			SignatureAlgorithm:    algorithm,
+			IsCA:                  true,
+			BasicConstraintsValid: true,
+		}
 		der, err := x509.CreateCertificate(rand.Reader, template, template, signer.Public(), signer)
 		if err != nil {
 			t.Errorf("%s: %v", algorithm, err)

@@ -33,7 +33,8 @@ func TestForm(t *testing.T) {
 	if err := f.Blame("label", errors.New("private")); err == nil || !f.OK() {
 		t.Error("an internal error is blamed on a field")
 	}
-	if err := f.Blame("label", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}); err != nil || f.Error("") != "No leader answers." || f.Status != 503 {
+	if err := f.Blame("label", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}); err != nil ||
+		f.Error("") != "No leader answers." || f.Status != 503 {
 		t.Errorf("%v, %q, %d", err, f.Error(""), f.Status)
 	}
 }

@@ -233,7 +233,8 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
 var storedCodes = map[string]string{
-	fsm.ByTPM:        "Its stored authentication codes are protected by its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
+	fsm.ByTPM: "Its stored authentication codes are protected by its TPM. " +
+		"Anyone who has the whole machine may be able to activate slots in generated mode.",
 	fsm.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 

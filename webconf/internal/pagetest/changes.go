@@ -27,11 +27,36 @@ func ChangeHealth(v *situation.Situation, node string, change func(*acts.Seen)) 
 // for what gap says.
 func IdentitiesOf(v *situation.Situation, text string, gap func(i, j int) (coverage.TrustEdge, bool)) node.Identities {
 	states := []node.CertState{node.CertValid, node.CertExpiring, node.CertExpired, node.CertNotYet, node.CertForeign, node.CertNone}
-	ids := node.Identities{Cluster: text, Owner: node.Certificate{Subject: "CN=Keyferry owner,O=" + text, Issuer: text, State: node.CertExpiring, Problem: text, NotBefore: v.Now, NotAfter: v.Now.Add(time.Hour), Fingerprint: strings.Repeat("AB:", 31) + "AB"}}
+	ids := node.Identities{
+		Cluster: text,
+		Owner: node.Certificate{
+			Subject:     "CN=Keyferry owner,O=" + text,
+			Issuer:      text,
+			State:       node.CertExpiring,
+			Problem:     text,
+			NotBefore:   v.Now,
+			NotAfter:    v.Now.Add(time.Hour),
+			Fingerprint: strings.Repeat("AB:", 31) + "AB",
+		},
+	}
 	names := v.Names()
 	for i, name := range names {
-		n := node.NodeIdentity{Node: name, Serial: text, Key: "k", HoldsOwner: i == 0, Asked: true,
-			Certificate: node.Certificate{Subject: text, Issuer: "CN=Keyferry owner,O=" + text, State: states[i%len(states)], Problem: text, NotBefore: v.Now, NotAfter: v.Now.Add(time.Hour), Fingerprint: strings.Repeat("AB:", 31) + "AB"}}
+		n := node.NodeIdentity{
+			Node:       name,
+			Serial:     text,
+			Key:        "k",
+			HoldsOwner: i == 0,
+			Asked:      true,
+			Certificate: node.Certificate{
+				Subject:     text,
+				Issuer:      "CN=Keyferry owner,O=" + text,
+				State:       states[i%len(states)],
+				Problem:     text,
+				NotBefore:   v.Now,
+				NotAfter:    v.Now.Add(time.Hour),
+				Fingerprint: strings.Repeat("AB:", 31) + "AB",
+			},
+		}
 		for j, other := range names {
 			if i == j {
 				continue
@@ -72,7 +97,12 @@ func MayAll(fsm.Permission, string) bool { return true }
 func Certified(v *situation.Situation, text string) *situation.Situation {
 	state := *v.State
 	with := *v
-	state.Keys, with.State, with.Coverage, with.Catalogs, with.Tasks = map[string]map[string]fsm.Inventory{}, &state, slices.Clone(v.Coverage), map[string]issuing.Catalog{}, nil
+	state.Keys = map[string]map[string]fsm.Inventory{}
+	with.State = &state
+	with.Coverage = slices.Clone(v.Coverage)
+	with.Catalogs = map[string]issuing.Catalog{}
+	with.Tasks = nil
+
 	for label := range state.Slots {
 		held := map[string]fsm.Inventory{}
 		keys := map[string]fsm.Held{}
@@ -98,7 +128,15 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 		ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3])
 		if i%5 < 3 {
 			name := fmt.Sprint(text, " ", i+1)
-			with.Catalogs[k.Slot].Add(&issuing.Brief{SHA256: digest, Key: k.Key.Fingerprint, Subject: "CN=" + name + ",O=Example", Name: name, Serial: fmt.Sprintf("a1b%x", i+1), Due: ends.AddDate(0, 0, -30), Ends: ends})
+			with.Catalogs[k.Slot].Add(&issuing.Brief{
+				SHA256:  digest,
+				Key:     k.Key.Fingerprint,
+				Subject: "CN=" + name + ",O=Example",
+				Name:    name,
+				Serial:  fmt.Sprintf("a1b%x", i+1),
+				Due:     ends.AddDate(0, 0, -30),
+				Ends:    ends,
+			})
 		}
 	}
 

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// Some approved actions do not run by themselves: the requester sends the same form again. The node that got the form may have kept it (see
+// Some approved actions do not run automatically: the requester sends the same form again. The node that got the form may have kept it (see
 // base.SavedForm), so that this takes one click. Otherwise the requester is led to the page that has the form.
 
 // RequestView shows a request for approval, and how its requester runs the approved action.

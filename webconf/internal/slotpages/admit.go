@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// Whoever has the authentication code of a token can use its keys. So a new token may have to wait, for example if people guard the slot's
+// Anyone who has the authentication code of a token can use its keys. So a new token may have to wait, for example if people guard the slot's
 // code on other nodes: it gets no keys until a security officer "admits" it. Until then it is a slots.Guest.
 
 func admitSlot(c *base.Call) error {

@@ -44,8 +44,10 @@ var domainSteps = map[string]struct{ Title, Text, done string }{
 		"Slot %s has a new key domain. Let the other tokens join it."},
 	domains.AddSpare: {"Confirm spare code", "Type the new spare code from the paper. It counts only after this step, and replaces any earlier one.",
 		"The spare code opens the key domain of slot %s. Write its check value on the paper, too."},
-	domains.RemoveSpare: {"Remove spare code", "If the recovery code or a required smart card is then lost, the private keys cannot reach a new backup or token. " +
-		"Destroy the paper, because it still works with earlier copies of the cluster's data.", "The key domain of slot %s no longer has a spare code."},
+	domains.RemoveSpare: {"Remove spare code",
+		"If the recovery code or a required smart card is then lost, the private keys cannot reach a new backup or token. " +
+			"Destroy the paper, because it still works with earlier copies of the cluster's data.",
+		"The key domain of slot %s no longer has a spare code."},
 }
 
 // NewDomainView shows the form for a step, or for the one that is due on this node.

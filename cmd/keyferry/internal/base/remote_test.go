@@ -8,7 +8,9 @@ import (
 func TestFindToken(t *testing.T) {
 	const token = "kfa_ABCDEFGHIJKLMNOPQRSTUVW234"
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(token+"\r\n", ""), "\x00") + "\x00"
-	for _, text := range []string{token, token + "\n", "\ufeff" + token + "\r\n", utf16, "Bearer " + token, "export KEYFERRY_TOKEN='" + token + "'\n", `{"secret": "` + token + `"}`} {
+	for _, text := range []string{
+		token, token + "\n", "\ufeff" + token + "\r\n", utf16, "Bearer " + token, "export KEYFERRY_TOKEN='" + token + "'\n", `{"secret": "` + token + `"}`,
+	} {
 		if got, err := findToken([]byte(text), "the file"); got != token || err != nil {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}

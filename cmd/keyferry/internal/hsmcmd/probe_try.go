@@ -70,7 +70,7 @@ func (f tryFlags) secondConfig(first hsm.Config) (cfg hsm.Config, same bool, err
 	return cfg, path == first.Path && cfg.InitArgs == first.InitArgs && len(f.env) == 0, err
 }
 
-// startToken finds the token with a label or serial number, and then starts its module anew for the rehearsal, which needs the serial number.
+// startToken finds the token with a label or serial number, and then restarts its module for the rehearsal, which needs the serial number.
 func startToken(ctx context.Context, cfg hsm.Config, name string) (t *hsm.Token, stop func(), err error) {
 	m := hsm.Start(cfg)
 	t, err = tokenNamed(ctx, m, name)

@@ -12,14 +12,23 @@ import (
 
 func TestRequestIsExplained(t *testing.T) {
 	v := approvals.View{State: fsm.ApprovalWaiting, From: []string{"ca"},
-		Requires: []fsm.Requirement{{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}},
-		Access:   &explain.Outlook{Summary: "As crypto officer: tess", Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}}}}
+		Requires: []fsm.Requirement{
+			{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1},
+			{Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1},
+		},
+		Access: &explain.Outlook{
+			Summary:  "As crypto officer: tess",
+			Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}},
+		}}
 	var out strings.Builder
 	a := &base.App{Out: &out, Format: "table"}
 	if err := a.Print(v, func(row func(...any)) { approvalsTable([]approvals.View{v}, row); approvalTable(v, row) }); err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"1 of 2", "tess (keys from slot ca)", "under the policy on “Recover key from escrow”", "even without a policy", "Keys from slot ca", "Before: less", "long\n      long"} {
+	for _, text := range []string{
+		"1 of 2", "tess (keys from slot ca)", "under the policy on “Recover key from escrow”", "even without a policy",
+		"Keys from slot ca", "Before: less", "long\n      long",
+	} {
 		if !strings.Contains(out.String(), text) {
 			t.Errorf("%q is missing:\n%s", text, &out)
 		}

@@ -225,7 +225,8 @@ func (s *mailServer) testNames(t *testing.T) {
 		m.Remedy = c.name
 		deliver(t, r, m)
 		got := s.take(t, 1)[0]
-		if !strings.HasSuffix(got.Headers["Subject"], c.subject) || !strings.Contains(got.Body, c.body) || len(got.To) != 1 || !slices.Equal(slices.Sorted(maps.Keys(got.Headers)), headers) {
+		if !strings.HasSuffix(got.Headers["Subject"], c.subject) || !strings.Contains(got.Body, c.body) ||
+			len(got.To) != 1 || !slices.Equal(slices.Sorted(maps.Keys(got.Headers)), headers) {
 			t.Errorf("%.40q: %+v", c.name, got)
 		}
 	}

@@ -22,9 +22,19 @@ func TestMain(m *testing.M) {
 // secret is in every URL and token of these tests, and must be in no error.
 const secret = "s3cret"
 
-var closedSlot = notify.Message{ID: "slot_closed-3f9a1c0b77de", Kind: "slot_closed", Severity: "bad", Cluster: "production", Node: "node2", Subject: "IssuingCA",
-	Text: "Slot IssuingCA is closed on node2.", Remedy: "Activate it.", URL: "https://node2.example.com/slots/IssuingCA",
-	Began: time.Date(2026, 3, 2, 8, 15, 0, 0, time.UTC), Sender: "node1"}
+var closedSlot = notify.Message{
+	ID:       "slot_closed-3f9a1c0b77de",
+	Kind:     "slot_closed",
+	Severity: "bad",
+	Cluster:  "production",
+	Node:     "node2",
+	Subject:  "IssuingCA",
+	Text:     "Slot IssuingCA is closed on node2.",
+	Remedy:   "Activate it.",
+	URL:      "https://node2.example.com/slots/IssuingCA",
+	Began:    time.Date(2026, 3, 2, 8, 15, 0, 0, time.UTC),
+	Sender:   "node1",
+}
 
 func ended(m notify.Message) notify.Message {
 	m.Ended = m.Began.Add(time.Minute)

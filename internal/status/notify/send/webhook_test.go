@@ -85,7 +85,8 @@ func TestJSON(t *testing.T) {
 	if !reflect.DeepEqual(body, want) {
 		t.Errorf("the body is not as in the guide: %s", got.body)
 	}
-	if got.Method != http.MethodPost || !strings.HasSuffix(target.URL, got.RequestURI) || got.Header.Get("Content-Type") != "application/json" || got.Header.Get("Authorization") != "Bearer first" {
+	if got.Method != http.MethodPost || !strings.HasSuffix(target.URL, got.RequestURI) ||
+		got.Header.Get("Content-Type") != "application/json" || got.Header.Get("Authorization") != "Bearer first" {
 		t.Errorf("%s %s %v", got.Method, got.RequestURI, got.Header)
 	}
 
@@ -103,7 +104,8 @@ print(is_genuine(body, *sys.argv[1:]), is_genuine(body + b" ", *sys.argv[1:]))`,
 	}
 	deliver(t, r, closedSlot, saying("<a>\n\"b\""))
 	got = take()[0]
-	if m := decode[jsonCall](t, got.body).Messages; len(m) != 2 || m[0].State != "open" || m[1].Text != "<a>\n\"b\"" || bytes.Contains(got.body, []byte(`"ended"`)) {
+	if m := decode[jsonCall](t, got.body).Messages; len(m) != 2 || m[0].State != "open" || m[1].Text != "<a>\n\"b\"" ||
+		bytes.Contains(got.body, []byte(`"ended"`)) {
 		t.Errorf("the body is %s", got.body)
 	}
 	if got.Header.Get("Authorization") != "Bearer second" {
@@ -206,7 +208,8 @@ func TestSlack(t *testing.T) {
 		return all.String()
 	}
 
-	if got := shown(saying(marked)); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") || !strings.Contains(got, closedSlot.URL) || !strings.Contains(got, closedSlot.ID) {
+	if got := shown(saying(marked)); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") ||
+		!strings.Contains(got, closedSlot.URL) || !strings.Contains(got, closedSlot.ID) {
 		t.Errorf("Slack shows %s", got)
 	}
 	checkFlood(t, shown(flood()...))
@@ -254,7 +257,8 @@ func TestTeams(t *testing.T) {
 		return all.String()
 	}
 
-	if got := shown(saying(marked), saying("{{DATE(2017-02-14T06:00:00Z)}}")); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") || !strings.Contains(got, closedSlot.URL) || strings.Contains(got, "{{DATE") {
+	if got := shown(saying(marked), saying("{{DATE(2017-02-14T06:00:00Z)}}")); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") ||
+		!strings.Contains(got, closedSlot.URL) || strings.Contains(got, "{{DATE") {
 		t.Errorf("Teams shows %s", got)
 	}
 	checkFlood(t, shown(flood()...))

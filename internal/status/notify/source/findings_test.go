@@ -29,7 +29,11 @@ const canary = "CANARY"
 // twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
 func twoNodes() *situation.Situation {
 	now := time.Now()
-	s := &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}}, Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{},
+		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {}},
+	}
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
 		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
 	for _, name := range []string{"node1", "node2"} {
@@ -182,7 +186,12 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		lost := key
 		postponed := key
 		lost.Deletion, postponed.Deletion = &coverage.Deletion{Loss: true}, &coverage.Deletion{Postponed: true}
-		v.Waiting = []keysync.Waiting{{Slot: "ca", Releases: []keysync.WaitingKey{key}, Removed: []keysync.WaitingKey{key}, Deletions: []keysync.WaitingKey{key, lost, postponed}}}
+		v.Waiting = []keysync.Waiting{{
+			Slot:      "ca",
+			Releases:  []keysync.WaitingKey{key},
+			Removed:   []keysync.WaitingKey{key},
+			Deletions: []keysync.WaitingKey{key, lost, postponed},
+		}}
 		v.Audit.Damage = canary
 		v.Audit.Alerts = 1
 		v.Audit.Syslog.Error = canary
@@ -194,7 +203,10 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 		v.Slots[0].CodeRefused = true
 		v.Limits = []modules.KeyLimit{{Slot: "ca", Why: canary, Remedy: canary}}
 		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
-		v.Seen["node1"] = acts.Seen{Answers: true, Health: acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}}}
+		v.Seen["node1"] = acts.Seen{
+			Answers: true,
+			Health:  acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}},
+		}
 		v.Failing = []fsm.NoticeRecipient{{Name: "ops", Failures: 4}}
 		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]fsm.Run{"node1": {Detail: canary}}, Restart: fsm.Restart{Kind: "unit"}}}
 		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "ca", Label: canary}},
@@ -244,7 +256,8 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		}},
 	} {
 		f := find(t, after(c.change), c.kind)
-		if all := strings.Join([]string{f.Wording.Text, f.Wording.Remedy, f.Labeled.Text, f.Labeled.Remedy}, " "); relative.MatchString(all) || !strings.Contains(all, c.says) {
+		if all := strings.Join([]string{f.Wording.Text, f.Wording.Remedy, f.Labeled.Text, f.Labeled.Remedy}, " "); relative.MatchString(all) ||
+			!strings.Contains(all, c.says) {
 			t.Errorf("%s should say %q: %s", c.kind, c.says, all)
 		}
 	}
