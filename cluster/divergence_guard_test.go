@@ -33,7 +33,7 @@ func TestDeposedLeaderWritesNothing(t *testing.T) {
 
 		r := c.part.Load().raft
 		w.wait("it leads", func() bool { return r.State() == raft.Leader })
-		time.Sleep(10 * time.Millisecond) // its loop waits
+		time.Sleep(10 * time.Millisecond) // virtual time passes only once the leader's loop is idle
 		last := r.LastIndex()
 		answer := make(chan raft.RPCResponse, 1)
 		transport.handle(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: fromNewLeader, Term: r.CurrentTerm() + 1}, RespChan: answer})

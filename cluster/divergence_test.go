@@ -90,7 +90,7 @@ func TestMajorityRolledBack(t *testing.T) {
 					w.apply(leader, &fsm.AddInvite{Hash: hash, Seconds: 60}, anna)
 				}
 
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) // long enough for node1 to take the other history, which it must not
 				if one.State().Hash() != lost || one.Status().Quorum {
 					t.Errorf("node1 has taken the other history, or believes in its leader: %+v", one.Status())
 				}
@@ -201,7 +201,7 @@ func TestLeaderWithFrozenDisk(t *testing.T) {
 		w.bad.set(func() { w.bad.frozen = map[string]chan struct{}{frozen.name: thawed} })
 		var pending sync.WaitGroup
 		pending.Go(func() { frozen.Apply(t.Context(), &fsm.SetVote{Node: "node1", May: true}, anna) })
-		time.Sleep(stallLimit + 5*time.Second)
+		time.Sleep(stallLimit + 5*time.Second) // the time within which the leader must give way
 		if _, err := other.Apply(t.Context(), &fsm.SetVote{Node: "node2", May: true}, anna); err != nil {
 			t.Errorf("the others cannot continue: %v", err)
 		}
