@@ -12,7 +12,7 @@ import (
 )
 
 // Some modules read their objects once, and never show what other programs change later. A module runs in a child process, so from time to
-// time a second child is started, which reads the objects anew. If the two children see different objects, the module's own child is
+// time a second child is started, which reads the objects again. If the two children see different objects, the module's own child is
 // restarted. This file decides when to make such a comparison, and catchup.go makes it.
 
 const (
@@ -175,39 +175,49 @@ func (m *Module) followCache(ctx context.Context) {
 			continue
 		}
 
-		began := time.Now()
-		if suspect {
-			m.cache.suspect.Store(false) // first, so that a new suspicion is not lost
-		}
-
-		differs, err := m.catchUp(ctx, next.open, kind == caches)
-		if ctx.Err() != nil {
+		made, err := m.compareCache(ctx, next, last.rest, kind, suspect)
+		if err != nil {
 			return
 		}
-		if suspect && err != nil {
-			m.cache.suspect.Store(true)
-		}
 
-		m.recordStale(err, differs || m.caching() == caches)
-		next.ended = time.Now()
-		next.failed = err != nil
-		if s.database == "" {
-			next.rest = comparePauseFactor * next.ended.Sub(began)
-		} else { // writes set the pace, so no difference can cause restarts in a row
-			m.cache.persistentDiff = nil
-		}
-
-		if errors.Is(err, errInUse) {
-			next.written = time.Time{}
-			next.rest = max(next.rest, databaseQuiet)
-		} else if err != nil {
-			next.written = time.Time{}
-			next.rest = min(max(next.rest, 2*last.rest, cachedPause), compareMaxPause)
-		}
-
-		last = next
+		last = made
 		asked = false
 	}
+}
+
+// compareCache makes the comparison next, and returns it with its result and the pause that must follow. lastRest is the pause after the
+// previous one, which a failure doubles. The only error is that of ctx.
+func (m *Module) compareCache(ctx context.Context, next comparison, lastRest time.Duration, kind caching, suspect bool) (comparison, error) {
+	began := time.Now()
+	if suspect {
+		m.cache.suspect.Store(false) // first, so that a new suspicion is not lost
+	}
+
+	differs, err := m.catchUp(ctx, next.open, kind == caches)
+	if ctx.Err() != nil {
+		return comparison{}, ctx.Err()
+	}
+	if suspect && err != nil {
+		m.cache.suspect.Store(true)
+	}
+
+	m.recordStale(err, differs || m.caching() == caches)
+	next.ended = time.Now()
+	next.failed = err != nil
+	if next.source.database == "" {
+		next.rest = comparePauseFactor * next.ended.Sub(began)
+	} else { // writes set the pace, so no difference can cause restarts in a row
+		m.cache.persistentDiff = nil
+	}
+
+	if errors.Is(err, errInUse) {
+		next.written = time.Time{}
+		next.rest = max(next.rest, databaseQuiet)
+	} else if err != nil {
+		next.written = time.Time{}
+		next.rest = min(max(next.rest, 2*lastRest, cachedPause), compareMaxPause)
+	}
+	return next, nil
 }
 
 // OpCardChanged takes TokenArgs, and returns whether a SmartCard-HSM has changed since the login.

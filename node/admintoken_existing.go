@@ -62,29 +62,9 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 		}
 		defer clear(generated)
 
-		// Store it first: once the token has it, there is no other copy.
-		if rec.Code, err = n.sealer.Seal(sealedCode, generated); err != nil {
+		if err := n.replaceInitialCode(ctx, &rec, m, t, name, code, generated); err != nil {
 			return err
 		}
-
-		rec.Module = m.Name()
-		rec.Serial = t.Serial
-		rec.Label = t.Label
-		if err := n.saveIdentity(&rec); err != nil {
-			return err
-		}
-
-		if err := token.SetCode(ctx, code, generated); err != nil {
-			if !tokens.Refused(err) && !errors.Is(err, hsm.CodeLength) { // it may have the new one
-				return err
-			}
-			rec.Module = ""
-			rec.Serial = ""
-			rec.Label = ""
-			rec.Code = nil
-			return errors.Join(adminCodeError(name, err), n.saveIdentity(&rec))
-		}
-
 		code = generated
 	}
 
@@ -98,6 +78,35 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 		}
 	}
 
+	return n.saveAdminToken(&rec, m, t, code)
+}
+
+// replaceInitialCode changes the code of the token t, which the user has called name, to a generated one. If the token certainly still has
+// its initial code afterwards, the node forgets the token.
+func (n *Node) replaceInitialCode(ctx context.Context, rec *identityRecord, m *hsm.Module, t hsm.TokenInfo, name string, initial, generated []byte) error {
+	// Store it first: once the token has it, there is no other copy.
+	if err := n.saveAdminToken(rec, m, t, generated); err != nil {
+		return err
+	}
+
+	err := m.Token(t.Serial).SetCode(ctx, initial, generated)
+	if err == nil {
+		return nil
+	}
+	if !tokens.Refused(err) && !errors.Is(err, hsm.CodeLength) { // it may have the new one
+		return err
+	}
+
+	rec.Module = ""
+	rec.Serial = ""
+	rec.Label = ""
+	rec.Code = nil
+	return errors.Join(adminCodeError(name, err), n.saveIdentity(rec))
+}
+
+// saveAdminToken stores that t is the node's admin token, with its code sealed.
+func (n *Node) saveAdminToken(rec *identityRecord, m *hsm.Module, t hsm.TokenInfo, code []byte) error {
+	var err error
 	if rec.Code, err = n.sealer.Seal(sealedCode, code); err != nil {
 		return err
 	}
@@ -105,7 +114,7 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	rec.Module = m.Name()
 	rec.Serial = t.Serial
 	rec.Label = t.Label
-	return n.saveIdentity(&rec)
+	return n.saveIdentity(rec)
 }
 
 // tokenNamed finds a token by its label or serial number.

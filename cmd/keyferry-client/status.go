@@ -19,11 +19,18 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// statusOptions holds the flags of "keyferry-client status".
+type statusOptions struct {
+	dir     string
+	socket  string
+	pinFile string
+	slot    slotID
+	check   agent.Check
+	asJSON  bool
+}
+
 func statusCommand() *cobra.Command {
-	var dir, socket, pinFile string
-	var slot slotID
-	var check agent.Check
-	var asJSON bool
+	var o statusOptions
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Say whether programs can sign, and what to do if not",
@@ -41,59 +48,67 @@ The exit status is 1 if something keeps programs from signing, and 0 otherwise,
 also with warnings.`,
 		Example: "  keyferry-client status\n  keyferry-client status --sign www -o json",
 		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			var pin, padded string
-			var err error
-			if pinFile != "" || check.Sign != "" {
-				if pin, padded, err = readPIN(c, cmp.Or(pinFile, "-")); err != nil {
-					return err
-				}
-				if len(pin) > agent.MaxPIN {
-					return fmt.Errorf("this is not a PIN: it has more than %d bytes", agent.MaxPIN)
-				}
-				check.PIN = []byte(pin)
-			}
-
-			slots := []slotID{slot}
-			if check.PIN == nil && !c.Flags().Changed("slot-id") { // a PIN belongs to one slot
-				slots = append(slots, furtherSlots(socket)...)
-			}
-
-			var reports []slotReport
-			for _, n := range slots {
-				check.SlotID = int(n)
-				r := agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
-				// Earlier versions took the spaces around a PIN for a part of it, so the client may have been enrolled with them.
-				if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
-					check.PIN = []byte(padded)
-					r = agent.Status(c.Context(), n.dir(c, dir), n.path(socket), check)
-				}
-				if n != 0 || len(slots) == 1 || !r.Unenrolled() { // a machine need not use slot 0
-					reports = append(reports, newSlotReport(n, r, socket == agent.DefaultSocket))
-				}
-			}
-
-			if asJSON {
-				first := reports[0]
-				first.Others = reports[1:]
-				err = printJSON(c.OutOrStdout(), first)
-			} else {
-				err = printReports(c.OutOrStdout(), reports, check.Sign)
-			}
-			if err == nil && slices.ContainsFunc(reports, func(r slotReport) bool { return len(r.Problems) > 0 }) {
-				return errReported
-			}
-			return err
-		},
+		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 
-	dirFlag(c, &dir)
-	socketFlag(c, &socket)
-	c.Flags().Var(&slot, "slot-id", "check only the slot with this `number`")
-	c.Flags().StringVar(&check.Sign, "sign", "", "make a test signature with the `key` that has this label, ID or fingerprint")
-	c.Flags().StringVar(&pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
-	formatFlag(c, &asJSON)
+	dirFlag(c, &o.dir)
+	socketFlag(c, &o.socket)
+	c.Flags().Var(&o.slot, "slot-id", "check only the slot with this `number`")
+	c.Flags().StringVar(&o.check.Sign, "sign", "", "make a test signature with the `key` that has this label, ID or fingerprint")
+	c.Flags().StringVar(&o.pinFile, "pin-file", "", "check the PIN in a `file`; - is the terminal or standard input")
+	formatFlag(c, &o.asJSON)
 	return c
+}
+
+func (o *statusOptions) run(c *cobra.Command) error {
+	var pin, padded string
+	var err error
+	if o.pinFile != "" || o.check.Sign != "" {
+		if pin, padded, err = readPIN(c, cmp.Or(o.pinFile, "-")); err != nil {
+			return err
+		}
+		if len(pin) > agent.MaxPIN {
+			return fmt.Errorf("this is not a PIN: it has more than %d bytes", agent.MaxPIN)
+		}
+		o.check.PIN = []byte(pin)
+	}
+
+	reports := o.checkSlots(c, pin, padded)
+	if o.asJSON {
+		first := reports[0]
+		first.Others = reports[1:]
+		err = printJSON(c.OutOrStdout(), first)
+	} else {
+		err = printReports(c.OutOrStdout(), reports, o.check.Sign)
+	}
+	if err == nil && slices.ContainsFunc(reports, func(r slotReport) bool { return len(r.Problems) > 0 }) {
+		return errReported
+	}
+	return err
+}
+
+// checkSlots returns a report for each slot that the flags select, and at least one. padded is the PIN with the spaces around it.
+func (o *statusOptions) checkSlots(c *cobra.Command, pin, padded string) []slotReport {
+	check := o.check
+	slots := []slotID{o.slot}
+	if check.PIN == nil && !c.Flags().Changed("slot-id") { // a PIN belongs to one slot
+		slots = append(slots, furtherSlots(o.socket)...)
+	}
+
+	var reports []slotReport
+	for _, n := range slots {
+		check.SlotID = int(n)
+		r := agent.Status(c.Context(), n.dir(c, o.dir), n.path(o.socket), check)
+		// Earlier versions took the spaces around a PIN for a part of it, so the client may have been enrolled with them.
+		if padded != pin && len(padded) <= agent.MaxPIN && r.PINRefused() {
+			check.PIN = []byte(padded)
+			r = agent.Status(c.Context(), n.dir(c, o.dir), n.path(o.socket), check)
+		}
+		if n != 0 || len(slots) == 1 || !r.Unenrolled() { // a machine need not use slot 0
+			reports = append(reports, newSlotReport(n, r, o.socket == agent.DefaultSocket))
+		}
+	}
+	return reports
 }
 
 // A slotReport is the status of one slot. In JSON, the first one contains the others.
@@ -161,6 +176,24 @@ func printReports(out io.Writer, reports []slotReport, signed string) error {
 
 func printReport(out io.Writer, r slotReport, signed string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	printVerdict(w, r, signed)
+	printFindings(w, r)
+	if r.Client != "" {
+		printClient(w, r)
+		fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE")
+	}
+
+	for _, n := range r.Nodes {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", printable(n.Name), printable(n.Address), strings.ReplaceAll(n.State, "_", " "))
+	}
+
+	printDifferences(w, r)
+	printFailures(w, r)
+	return w.Flush()
+}
+
+// printVerdict prints the first line of a report, which says whether the slot works.
+func printVerdict(w io.Writer, r slotReport, signed string) {
 	switch {
 	case r.Decryption && len(r.Problems) > 0:
 		fmt.Fprintln(w, "Cannot decrypt:")
@@ -177,7 +210,10 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	default:
 		fmt.Fprintln(w, `The slot can be reached. No signature was tried: run "`+agent.Command("status", int(r.SlotID))+` --sign KEY" for that.`)
 	}
+}
 
+// printFindings prints the problems and the warnings.
+func printFindings(w io.Writer, r slotReport) {
 	for i, f := range r.Problems {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))
 	}
@@ -189,36 +225,37 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	for _, f := range r.Warnings {
 		fmt.Fprintf(w, "Warning: %s\n", printable(f.Message))
 	}
+}
 
-	if r.Client != "" {
-		fmt.Fprintf(w, "\nClient:\t%s of the cluster %s\nModule:\t%s\nToken:\t%s\n", printable(r.Client), printable(r.Cluster), modulePath(), printable(r.Token))
-		fmt.Fprintf(w, "Rights:\t%s\n", cmp.Or(some(r.Rights, len(r.Rights)), "none"))
-		if r.Serves != nil {
-			fmt.Fprintf(w, "Serves:\t%s\n", callers(*r.Serves))
-		}
-		if len(r.Keys) > 0 {
-			fmt.Fprintf(w, "Keys:\t%s\n", some(r.Keys, keysShown))
-		}
-		if r.PINAccepted {
-			fmt.Fprintln(w, "PIN:\taccepted")
-		}
-		if !r.Expires.IsZero() {
-			fmt.Fprintf(w, "Expires:\t%s\n", r.Expires.Format(time.DateOnly))
-		}
-
-		until := r.CertificateExpires.Format(time.DateOnly)
-		if r.Replicas {
-			fmt.Fprintf(w, "Credential:\tvalid until %s, shared by replicas\n", until)
-		} else {
-			fmt.Fprintf(w, "Certificate:\tvalid until %s, renewed automatically\n", until)
-		}
-		fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE")
+// printClient prints what the enrollment says about the client.
+func printClient(w io.Writer, r slotReport) {
+	fmt.Fprintf(w, "\nClient:\t%s of the cluster %s\n", printable(r.Client), printable(r.Cluster))
+	fmt.Fprintf(w, "Module:\t%s\n", modulePath())
+	fmt.Fprintf(w, "Token:\t%s\n", printable(r.Token))
+	fmt.Fprintf(w, "Rights:\t%s\n", cmp.Or(some(r.Rights, len(r.Rights)), "none"))
+	if r.Serves != nil {
+		fmt.Fprintf(w, "Serves:\t%s\n", callers(*r.Serves))
+	}
+	if len(r.Keys) > 0 {
+		fmt.Fprintf(w, "Keys:\t%s\n", some(r.Keys, keysShown))
+	}
+	if r.PINAccepted {
+		fmt.Fprintln(w, "PIN:\taccepted")
+	}
+	if !r.Expires.IsZero() {
+		fmt.Fprintf(w, "Expires:\t%s\n", r.Expires.Format(time.DateOnly))
 	}
 
-	for _, n := range r.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", printable(n.Name), printable(n.Address), strings.ReplaceAll(n.State, "_", " "))
+	until := r.CertificateExpires.Format(time.DateOnly)
+	if r.Replicas {
+		fmt.Fprintf(w, "Credential:\tvalid until %s, shared by replicas\n", until)
+	} else {
+		fmt.Fprintf(w, "Certificate:\tvalid until %s, renewed automatically\n", until)
 	}
+}
 
+// printDifferences prints the attributes that programs did not get. Objects that lack the same ones share a line.
+func printDifferences(w io.Writer, r slotReport) {
 	objects := map[string][]string{}
 	for _, d := range r.Differences {
 		objects[d.Attributes] = append(objects[d.Attributes], d.Object)
@@ -231,7 +268,9 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	for _, attributes := range slices.Sorted(maps.Keys(objects)) {
 		fmt.Fprintf(w, "%s: %s\n", some(objects[attributes], keysShown), printable(attributes))
 	}
+}
 
+func printFailures(w io.Writer, r slotReport) {
 	if len(r.Failures) > 0 {
 		fmt.Fprintln(w, "\nThe latest requests that have failed:\nTIME\tCOUNT\tUID\tREQUEST\tREASON")
 	}
@@ -239,7 +278,6 @@ func printReport(out io.Writer, r slotReport, signed string) error {
 	for _, f := range r.Failures {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", f.Time.Local().Format(time.DateTime), f.Count, f.User, printable(f.Operation), printable(f.Message))
 	}
-	return w.Flush()
 }
 
 // some lists up to limit items, made safe for the terminal.

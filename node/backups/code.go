@@ -93,13 +93,9 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 		return err
 	}
 
-	wrong := func(detail string) {
-		b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
-	}
-
 	c, err := backup.ParseCode(typed)
 	if err != nil {
-		wrong("malformed recovery code")
+		b.recordWrongCode(actor, "malformed recovery code")
 		return acts.Refusing(err)
 	}
 	defer c.Clear()
@@ -118,21 +114,9 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	}
 
 	if old != backup.Digest(public) {
-		switch {
-		case !shown && old == "":
-			return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
-		case !shown && s.Backup.Recheck.Asks(fsm.ItemCode):
-			wrong("wrong recovery code")
-			return acts.Refuse("that is not the recovery code of this cluster, which may have returned to an earlier one: " +
-				`keep this paper for its backups, and create a new code with "keyferry backup code --replace"`)
-		case !shown:
-			wrong("wrong recovery code")
-			return acts.Refuse("that is not the recovery code of this cluster")
-		case group > 0:
-			wrong("the recovery code differs from the new one that was shown")
-			return acts.Refuse("group %d differs from the code that was shown: compare it with your paper. If the paper is wrong, create another code", group)
+		if err := b.checkNewCode(s, actor, group, shown); err != nil {
+			return err
 		}
-
 		cmd.Replaces = old
 	}
 
@@ -158,4 +142,29 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 		b.codes.forget(actor)
 	}
 	return err
+}
+
+// checkNewCode refuses a typed code that is not the cluster's, unless it is the new one that was shown to the actor. group and shown are
+// the results of pendingCodes.differs.
+func (b *Backups) checkNewCode(s *fsm.State, actor fsm.Actor, group int, shown bool) error {
+	switch {
+	case !shown && s.Backup.Code.Digest() == "":
+		return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
+	case !shown && s.Backup.Recheck.Asks(fsm.ItemCode):
+		b.recordWrongCode(actor, "wrong recovery code")
+		return acts.Refuse("that is not the recovery code of this cluster, which may have returned to an earlier one: " +
+			`keep this paper for its backups, and create a new code with "keyferry backup code --replace"`)
+	case !shown:
+		b.recordWrongCode(actor, "wrong recovery code")
+		return acts.Refuse("that is not the recovery code of this cluster")
+	case group > 0:
+		b.recordWrongCode(actor, "the recovery code differs from the new one that was shown")
+		return acts.Refuse("group %d differs from the code that was shown: compare it with your paper. If the paper is wrong, create another code", group)
+	}
+	return nil
+}
+
+// recordWrongCode records that the actor has typed a wrong recovery code to confirm it.
+func (b *Backups) recordWrongCode(actor fsm.Actor, detail string) {
+	b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
 }

@@ -167,23 +167,7 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *fsm.State, l
 				return nil, err
 			}
 
-			why := hsmCause(err)
-			switch {
-			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == fsm.Down: // as slots with root keys usually are
-				why = "the slot was closed at that time"
-			case hsm.IsFull(err):
-				why = "its HSM is full, and needs room for a temporary key"
-			case errors.Is(err, rewrap.ErrNoScheme) && s.Slots[slot].Seats[me].NoWrappingKey != "":
-				why = s.Slots[slot].Seats[me].NoWrappingKey
-			case errors.Is(err, rewrap.ErrNoRelay):
-				why = rewrap.ErrNoRelay.Error()
-				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
-			case acts.IsRefusal(err), errors.Is(err, rewrap.ErrNoScheme), errors.Is(err, hsm.NoWrappingKey):
-				why = err.Error()
-			default:
-				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
-			}
-
+			why := b.explainFailure(slot, s.Slots[slot].Seats[me], err)
 			if known := len(s.Keys[slot][me].Keys); known > k.done {
 				k.left[acts.Line(why)] += known - k.done
 			}
@@ -201,6 +185,27 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *fsm.State, l
 
 	b.setRefused(refused)
 	return left, nil
+}
+
+// explainFailure returns why the keys of a slot are left out of a backup after err. It logs err if that reason does not say everything.
+func (b *Backups) explainFailure(slot string, seat fsm.Seat, err error) string {
+	why := hsmCause(err)
+	switch {
+	case acts.IsRefusal(err) && seat.State == fsm.Down: // as slots with root keys usually are
+		why = "the slot was closed at that time"
+	case hsm.IsFull(err):
+		why = "its HSM is full, and needs room for a temporary key"
+	case errors.Is(err, rewrap.ErrNoScheme) && seat.NoWrappingKey != "":
+		why = seat.NoWrappingKey
+	case errors.Is(err, rewrap.ErrNoRelay):
+		why = rewrap.ErrNoRelay.Error()
+		b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
+	case acts.IsRefusal(err), errors.Is(err, rewrap.ErrNoScheme), errors.Is(err, hsm.NoWrappingKey):
+		why = err.Error()
+	default:
+		b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
+	}
+	return why
 }
 
 var errNotAdded = errors.New("the keys could not be written to the backup")

@@ -195,28 +195,17 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	mine, has := inv.Keys[fp]
 	way := Way{Key: fp, Node: node, Certs: has}
-	say := func(s WayState, format string, args ...any) Way {
+	say := func(s WayState, reason string) Way {
 		way.State = s
-		way.Reason = fmt.Sprintf(format, args...)
+		way.Reason = reason
 		return way
 	}
 
 	trip := w.trip(node, fp)
 	way.Tries = trip.Tries
 	way.Failure = trip.Reason
-	if d, ordered := w.s.Destruction(w.slot.Label, fp); ordered {
-		return say(WayBlocked, "%s", orderedBy(d))
-	}
-	if d := w.pendingDeletion(fp, node); d != nil {
-		return say(WayDeleted, "%s", d)
-	}
-
-	switch gone, removed := w.same.removed(w.held, node, fp); {
-	case !removed:
-	case gone.node == node:
-		return say(WayRemoved, "removed %s: restore it there, or delete it everywhere", gone.from())
-	default:
-		return say(WayBlocked, "%s", gone.elsewhere())
+	if state, why := w.unwanted(fp, node); state != "" {
+		return say(state, why)
 	}
 
 	if trip.Package != "" {
@@ -226,12 +215,12 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 	}
 
 	if w.policy.Mode == fsm.ByDevice {
-		return say(WayByDevice, "%s", notCopied(node))
+		return say(WayByDevice, notCopied(node))
 	}
 
 	var why string
 	if way.Senders, why = w.senders(fp, node, mine); why != "" {
-		return say(WayBlocked, "%s", why)
+		return say(WayBlocked, why)
 	}
 
 	if has && mine.Entry.IsZero() {
@@ -254,12 +243,37 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 		other, what = w.reports.Conflict(way.Senders[0], node, fp)
 	}
 	if other != "" {
-		return say(WayBlocked, "%s", nameTaken(w.compare.slot, node, h.ID, what, other))
+		return say(WayBlocked, nameTaken(w.compare.slot, node, h.ID, what, other))
 	}
 	if state, why := w.blocker(fp, node, h); state != "" {
-		return say(state, "%s", why)
+		return say(state, why)
 	}
 
+	return w.due(way, trip, h)
+}
+
+// unwanted returns why a node is not meant to get a key: it is being destroyed or deleted, or was removed there. Otherwise the state is empty.
+func (w *wayfinder) unwanted(fp, node string) (WayState, string) {
+	if d, ordered := w.s.Destruction(w.slot.Label, fp); ordered {
+		return WayBlocked, orderedBy(d)
+	}
+	if d := w.pendingDeletion(fp, node); d != nil {
+		return WayDeleted, d.String()
+	}
+
+	switch gone, removed := w.same.removed(w.held, node, fp); {
+	case !removed:
+		return "", ""
+	case gone.node == node:
+		return WayRemoved, fmt.Sprintf("removed %s: restore it there, or delete it everywhere", gone.from())
+	default:
+		return WayBlocked, gone.elsewhere()
+	}
+}
+
+// due completes the way of the key h, which nothing holds back. After failed tries, it heeds the self-tests, and sets the time and the
+// sender of the next one.
+func (w *wayfinder) due(way Way, trip fsm.Trip, h fsm.Held) Way {
 	way.State = WayDue
 	way.Reason = trip.Reason
 	if trip.Tries > 0 {

@@ -145,7 +145,8 @@ func list(s *fsm.State, reports map[string]Report, answers func(node string) boo
 			}
 
 			t := &h.Tokens[j]
-			t.Slot, t.Connected = label, t.Connected && h.Up && online
+			t.Slot = label
+			t.Connected = t.Connected && h.Up && online
 			t.Open = t.Connected && seat.State == fsm.Active
 			t.Next = nextStep(seat, *t, h.Up && online)
 			if t.Task != nil && t.Next == nil && !asked[*t.Task] {
@@ -159,40 +160,50 @@ func list(s *fsm.State, reports map[string]Report, answers func(node string) boo
 		}
 
 		for i := range hsms {
-			h := &hsms[i]
-			h.Node = node
-			h.Told = told
-
-			h.Offline = !online
-			h.Up = h.Up && online
-			switch {
-			case !online:
-				h.Problem = ""
-				h.Next = next(StartNode)
-			case h.Disabled && len(h.Tokens) == 0: // on purpose, and no slot uses it
-			case h.Disabled:
-				h.Next = next(Enable)
-			case !h.Up:
-				h.Next = next(CheckModule)
-			}
-
-			for j := range h.Tokens {
-				t := &h.Tokens[j]
-				if t.Connected = t.Connected && h.Up; t.Connected && t.Slot == "" && !t.Admin {
-					t.Next = next(TakeToken)
-				}
-				t.Open = t.Open && t.Connected
-			}
-
-			slices.SortStableFunc(h.Tokens, func(a, b Token) int {
-				return cmp.Or(count(b.Admin)-count(a.Admin), count(a.Slot == "")-count(b.Slot == ""), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label))
-			})
+			hsms[i].complete(node, told, online)
 		}
 
 		o.HSMs = append(o.HSMs, hsms...)
 	}
 
 	return o
+}
+
+// complete adds the state of its node to an HSM, and the next steps that do not concern a slot. It also sorts the tokens.
+func (h *HSM) complete(node string, told time.Time, online bool) {
+	h.Node = node
+	h.Told = told
+	h.Offline = !online
+	h.Up = h.Up && online
+
+	switch {
+	case !online:
+		h.Problem = ""
+		h.Next = next(StartNode)
+	case h.Disabled && len(h.Tokens) == 0: // on purpose, and no slot uses it
+	case h.Disabled:
+		h.Next = next(Enable)
+	case !h.Up:
+		h.Next = next(CheckModule)
+	}
+
+	for j := range h.Tokens {
+		t := &h.Tokens[j]
+		t.Connected = t.Connected && h.Up
+		if t.Connected && t.Slot == "" && !t.Admin {
+			t.Next = next(TakeToken)
+		}
+		t.Open = t.Open && t.Connected
+	}
+
+	slices.SortStableFunc(h.Tokens, func(a, b Token) int {
+		return cmp.Or(
+			count(b.Admin)-count(a.Admin),
+			count(a.Slot == "")-count(b.Slot == ""),
+			cmp.Compare(a.Slot, b.Slot),
+			cmp.Compare(a.Label, b.Label),
+		)
+	})
 }
 
 // inSlot reports whether a token is still the one of its slot.

@@ -344,17 +344,8 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 			if s.gaps.mayHideCertificates(known[fp], h) {
 				continue
 			}
-			if s.unproved[fp] && h.Obstacle == "" {
-				h.Obstacle = coverage.ObstacleNoProof
-			}
-			if s.newer[fp] && h.Obstacle == "" {
-				h.Obstacle = coverage.ObstacleUpgrade
-			}
 
-			h = k.withPurpose(state, label, k.versioned(state, reported, label, s, k.history.held(label, h, now)), s.undecided[fp])
-			if state.Protocol() < coverage.ProtocolObstacles {
-				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
-			}
+			h = k.forReport(state, reported, label, s, fp, h, now)
 			if !early[fp] && !yield(k.withSize(state, label, h)) {
 				return
 			}
@@ -402,6 +393,24 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	s.unlisted = unlisted
 	k.mu.Unlock()
 	return retry.Soonest(again, later), k.forgetChanges(label, s)
+}
+
+// forReport returns the key h, which a scan has found under the fingerprint fp, with its obstacle, history, version and purpose.
+func (k *Keys) forReport(state *fsm.State, reported *entries.Slot, label string, s *slotScan, fp string, h fsm.Held, now time.Time) fsm.Held {
+	if s.unproved[fp] && h.Obstacle == "" {
+		h.Obstacle = coverage.ObstacleNoProof
+	}
+	if s.newer[fp] && h.Obstacle == "" {
+		h.Obstacle = coverage.ObstacleUpgrade
+	}
+
+	h = k.history.held(label, h, now)
+	h = k.versioned(state, reported, label, s, h)
+	h = k.withPurpose(state, label, h, s.undecided[fp])
+	if state.Protocol() < coverage.ProtocolObstacles {
+		h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
+	}
+	return h
 }
 
 // scanOverdue is longer than a scan of 5,000 objects takes on a busy machine. A scan that takes longer is reported as overdue,

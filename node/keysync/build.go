@@ -152,36 +152,13 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 	}
 
 	y.h.Fault("build: exported")
-	for _, r := range receivers { // trust may have been removed during the export
-		if !y.h.State().Trusts(r.Node, y.h.Name()) {
-			return acts.Refuse("no package was created: node %s no longer trusts node %s", r.Node, y.h.Name())
-		}
-		if at := y.h.State().Slots[slot]; content.Scheme == hsm.SchemeOwner &&
-			(coverage.Scheme(at, y.h.Name(), r.Node) != hsm.SchemeOwner || at.WrappingKey().ID != from.State.Slots[slot].WrappingKey().ID) {
-			return acts.Refuse("no package was created: the wrapping key of the slot, or the token of %s, has just changed", r.Node)
-		}
-		if at := y.h.State().Slots[slot]; !o.certs && at.Lowers(y.h.Name(), r.Node) {
-			return acts.Refuse("no package was created: %s", at.TooLow(y.h.Name(), r.Node))
-		}
-	}
-
-	var to []syncpkg.Recipient
-	for _, r := range receivers {
-		recipient, err := r.Keys.Recipient()
-		if err != nil {
-			return err
-		}
-		to = append(to, recipient)
-	}
-
-	pik, err := y.around.Identity.Signer()
-	if err != nil {
+	if err := y.recheckReceivers(o, from, content.Scheme); err != nil {
 		return err
 	}
 
-	file, err := syncpkg.Seal(h, content, to, pik)
+	file, err := y.seal(h, content, receivers)
 	if err != nil {
-		return fmt.Errorf("encrypting the package: %w", err)
+		return err
 	}
 
 	staged, err := y.files.KeepFile(file, o.auto)
@@ -215,6 +192,47 @@ func (y *Builder) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr
 	pr.Result(staged.SHA256)
 	pr.Say("package %s: %s for %s, %d bytes", h.ID, acts.Plural(len(content.Keys), "key"), strings.Join(nodes, ", "), staged.Size)
 	return nil
+}
+
+// recheckReceivers refuses a package if trust, the wrapping key or a security level has changed during the export of its keys.
+func (y *Builder) recheckReceivers(o buildRequest, from inventory.Listing, scheme string) error {
+	slot := o.slot
+	for _, r := range o.receivers {
+		if !y.h.State().Trusts(r.Node, y.h.Name()) {
+			return acts.Refuse("no package was created: node %s no longer trusts node %s", r.Node, y.h.Name())
+		}
+		if at := y.h.State().Slots[slot]; scheme == hsm.SchemeOwner &&
+			(coverage.Scheme(at, y.h.Name(), r.Node) != hsm.SchemeOwner || at.WrappingKey().ID != from.State.Slots[slot].WrappingKey().ID) {
+			return acts.Refuse("no package was created: the wrapping key of the slot, or the token of %s, has just changed", r.Node)
+		}
+		if at := y.h.State().Slots[slot]; !o.certs && at.Lowers(y.h.Name(), r.Node) {
+			return acts.Refuse("no package was created: %s", at.TooLow(y.h.Name(), r.Node))
+		}
+	}
+	return nil
+}
+
+// seal encrypts a package for its receivers, and signs it with the node's identity key.
+func (y *Builder) seal(h syncpkg.Header, content syncpkg.Content, receivers []coverage.Receiver) ([]byte, error) {
+	var to []syncpkg.Recipient
+	for _, r := range receivers {
+		recipient, err := r.Keys.Recipient()
+		if err != nil {
+			return nil, err
+		}
+		to = append(to, recipient)
+	}
+
+	pik, err := y.around.Identity.Signer()
+	if err != nil {
+		return nil, err
+	}
+
+	file, err := syncpkg.Seal(h, content, to, pik)
+	if err != nil {
+		return nil, fmt.Errorf("encrypting the package: %w", err)
+	}
+	return file, nil
 }
 
 // exportKeys wraps the wanted keys inside the token, for the receivers' tokens.

@@ -64,15 +64,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 			return coverage.Plan{}, acts.Refuse("%q is not another node of this cluster", name)
 		}
 
-		r := coverage.Receiver{Node: name}
-		r.Keys, r.Problem = y.trust.receiver(s, slot, name, p.Certificates)
-		if p.Certificates && s.Nodes[name].Protocol < coverage.ProtocolCertificates {
-			r.Problem = coverage.NeedsCertificates
-		}
-		if seats := s.Slots[slot]; r.Problem == "" && !p.Certificates && seats.Lowers(me, name) {
-			r.Problem = seats.TooLow(me, name)
-		}
-
+		r := y.plannedReceiver(s, slot, name, p.Certificates)
 		if same.Same(me, name) {
 			r.Problem = fmt.Sprintf("it sees the same token as %s, so it already has these keys", me)
 			p.Receivers = append(p.Receivers, r)
@@ -94,29 +86,48 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 	}
 
 	for fp, names := range lacking {
-		h := s.Keys[slot][me].Keys[fp]
-		if p.Certificates && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
-			h.Obstacle = "" // certificates are copied without their key
-		}
-		if p.Certificates && pubkey.IsMLDSA(h.Type) && s.Protocol() < fsm.ProtocolMLDSA { // an older receiver would refuse the package
-			h.Obstacle = coverage.ObstacleUpgrade
-		}
-		if _, ordered := s.Destruction(slot, fp); ordered {
-			h.Obstacle = coverage.ObstacleDestroyed
-		}
-
-		problem := coverage.ObstacleWords(h.Obstacle)
-		if problem == "" && !p.Certificates {
-			names, problem = capableReceivers(s, slot, names, h.Type)
-		}
-		key := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
-		p.Keys = append(p.Keys, coverage.PlannedKey{Key: key, For: names, Problem: problem})
+		p.Keys = append(p.Keys, y.plannedKey(s, slot, fp, names, p.Certificates))
 	}
 
 	slices.SortFunc(p.Keys, func(a, b coverage.PlannedKey) int {
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
 	})
 	return p, nil
+}
+
+// plannedReceiver returns a node as a receiver, with the reason if it cannot get a package. certs says that it is to get only certificates.
+func (y *Builder) plannedReceiver(s *fsm.State, slot, name string, certs bool) coverage.Receiver {
+	me := y.h.Name()
+	r := coverage.Receiver{Node: name}
+	r.Keys, r.Problem = y.trust.receiver(s, slot, name, certs)
+	if certs && s.Nodes[name].Protocol < coverage.ProtocolCertificates {
+		r.Problem = coverage.NeedsCertificates
+	}
+	if seats := s.Slots[slot]; r.Problem == "" && !certs && seats.Lowers(me, name) {
+		r.Problem = seats.TooLow(me, name)
+	}
+	return r
+}
+
+// plannedKey returns a key that the nodes in names lack, with the reason if it cannot be sent. certs says that they lack only certificates.
+func (y *Builder) plannedKey(s *fsm.State, slot, fp string, names []string, certs bool) coverage.PlannedKey {
+	h := s.Keys[slot][y.h.Name()].Keys[fp]
+	if certs && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
+		h.Obstacle = "" // certificates are copied without their key
+	}
+	if certs && pubkey.IsMLDSA(h.Type) && s.Protocol() < fsm.ProtocolMLDSA { // an older receiver would refuse the package
+		h.Obstacle = coverage.ObstacleUpgrade
+	}
+	if _, ordered := s.Destruction(slot, fp); ordered {
+		h.Obstacle = coverage.ObstacleDestroyed
+	}
+
+	problem := coverage.ObstacleWords(h.Obstacle)
+	if problem == "" && !certs {
+		names, problem = capableReceivers(s, slot, names, h.Type)
+	}
+	key := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
+	return coverage.PlannedKey{Key: key, For: names, Problem: problem}
 }
 
 // capableReceivers returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.

@@ -7,7 +7,9 @@ package slots
 import (
 	"bytes"
 	"context"
+	"crypto"
 	"crypto/ecdsa"
+	"crypto/hpke"
 	"errors"
 	"maps"
 	"slices"
@@ -69,19 +71,9 @@ func (s *opener) listTransportKeys(ctx context.Context, rec seatRecord, token *h
 
 // ensureReceiverKeys ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
 func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
-	public := tokens.Transport(keys, hsm.Scheme)
-	scheme := syncpkg.SchemeECDHP521
-	if public == nil && s.needsNoTransport(s.recordOf(t).Slot, token) {
-		scheme = syncpkg.SchemeOwner
-		public = deviceName(token)
-	}
-
-	if public == nil && !token.Profile().NoOwnKeys {
-		var err error
-		public, err = tokens.EnsureTransport(ctx, token, s.h.Name())
-		if err != nil && !token.NeedsWrappingKey(err) {
-			return err
-		}
+	scheme, public, err := s.ensureTransport(ctx, t, token, keys)
+	if err != nil {
+		return err
 	}
 
 	pik, err := s.around.Identity.Signer()
@@ -100,44 +92,15 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 	t.attested = now
 	s.mu.Unlock()
 
-	// statement returns text if that is still a valid statement for the key public, and otherwise signs a new one.
-	statement := func(cache *receiverStatement, text, scheme string, public []byte) (string, error) {
-		if public == nil {
-			return "", nil
-		}
-
-		s.mu.Lock()
-		old := *cache
-		s.mu.Unlock()
-
-		var err error
-		if old.text != text {
-			mine := func(_, _, _ string) (*ecdsa.PublicKey, error) { return pik.Public().(*ecdsa.PublicKey), nil }
-			if old.ReceiverKeys, err = syncpkg.VerifyReceiverKeys(text, mine, now); err == nil {
-				old.text = text
-				s.mu.Lock()
-				*cache = old
-				s.mu.Unlock()
-			}
-		}
-		if err == nil && old.isCurrent(public, sealing.PublicKey().Bytes(), now) {
-			return text, nil
-		}
-
-		return syncpkg.SignReceiverKeys(syncpkg.ReceiverKeys{
-			Cluster: s.h.State().Cluster.ID, Node: s.h.Name(), Slot: rec.Slot, Scheme: scheme,
-			Transport: public, Seal: syncpkg.SealKey{KEM: sealing.KEM().ID(), Public: sealing.PublicKey().Bytes()},
-			Created: now, NotAfter: now.Add(receiverLife),
-		}, pik)
-	}
-
-	first, err := statement(&t.stated, rec.Receiver, scheme, public)
+	in := statementInputs{slot: rec.Slot, signer: pik, sealing: sealing, now: now}
+	first, err := s.currentStatement(in, &t.stated, rec.Receiver, scheme, public)
 	if err != nil {
 		return err
 	}
 
 	w := s.around.Wrapping(ctx, rec.Module, rec.Serial)
-	if w.ReceiverRSA, err = statement(&t.statedRSA, rec.ReceiverRSA, syncpkg.SchemeRSA, tokens.Transport(keys, hsm.SchemeRSA)); err != nil {
+	w.ReceiverRSA, err = s.currentStatement(in, &t.statedRSA, rec.ReceiverRSA, syncpkg.SchemeRSA, tokens.Transport(keys, hsm.SchemeRSA))
+	if err != nil {
 		return err
 	}
 
@@ -171,6 +134,65 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		t.rec.Wrapping = w
 		t.attested = time.Time{}
 	})
+}
+
+// ensureTransport returns the scheme and the public key with which a token receives packages, and creates a transport key if it needs one.
+// public is nil if the token cannot have such a key.
+func (s *opener) ensureTransport(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) (scheme string, public []byte, err error) {
+	public = tokens.Transport(keys, hsm.Scheme)
+	scheme = syncpkg.SchemeECDHP521
+	if public == nil && s.needsNoTransport(s.recordOf(t).Slot, token) {
+		scheme = syncpkg.SchemeOwner
+		public = deviceName(token)
+	}
+
+	if public == nil && !token.Profile().NoOwnKeys {
+		public, err = tokens.EnsureTransport(ctx, token, s.h.Name())
+		if err != nil && !token.NeedsWrappingKey(err) {
+			return "", nil, err
+		}
+	}
+	return scheme, public, nil
+}
+
+// statementInputs holds what the statements of one slot have in common.
+type statementInputs struct {
+	slot    string
+	signer  crypto.Signer // the node's identity key
+	sealing hpke.PrivateKey
+	now     time.Time
+}
+
+// currentStatement returns text if that is still a valid statement for the key public, and otherwise signs a new one. It holds s.mu while
+// it uses cache.
+func (s *opener) currentStatement(in statementInputs, cache *receiverStatement, text, scheme string, public []byte) (string, error) {
+	if public == nil {
+		return "", nil
+	}
+
+	s.mu.Lock()
+	old := *cache
+	s.mu.Unlock()
+
+	var err error
+	if old.text != text {
+		mine := func(_, _, _ string) (*ecdsa.PublicKey, error) { return in.signer.Public().(*ecdsa.PublicKey), nil }
+		if old.ReceiverKeys, err = syncpkg.VerifyReceiverKeys(text, mine, in.now); err == nil {
+			old.text = text
+			s.mu.Lock()
+			*cache = old
+			s.mu.Unlock()
+		}
+	}
+	if err == nil && old.isCurrent(public, in.sealing.PublicKey().Bytes(), in.now) {
+		return text, nil
+	}
+
+	return syncpkg.SignReceiverKeys(syncpkg.ReceiverKeys{
+		Cluster: s.h.State().Cluster.ID, Node: s.h.Name(), Slot: in.slot, Scheme: scheme,
+		Transport: public, Seal: syncpkg.SealKey{KEM: in.sealing.KEM().ID(), Public: in.sealing.PublicKey().Bytes()},
+		Created: in.now, NotAfter: in.now.Add(receiverLife),
+	}, in.signer)
 }
 
 // Restate signs the receiver keys of all open slots again, after the identity key has changed.
@@ -252,7 +274,8 @@ const initializedReason = "another program has initialized the token again, so i
 func (s *opener) reopenIfEmptied(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
-	if keys, err := s.listTransportKeys(ctx, rec, token); err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
+	keys, err := s.listTransportKeys(ctx, rec, token)
+	if err != nil || len(keys) > 0 || rec.Receiver == "" || token.Profile().NoOwnKeys || s.needsNoTransport(rec.Slot, token) {
 		return keys, err
 	}
 

@@ -59,14 +59,6 @@ func (w keyTraits) describe(g access.Grant) (phrase, []string) {
 func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) {
 	name := []string{g.Name}
 	node := []string{g.Node}
-	restore := "Can restore " + w.keys + " from a backup"
-	if w.keys == manyKeys {
-		restore = "Can restore the keys that can leave their HSM from a backup"
-	}
-	if w.nonExtractable {
-		restore = "Only if a backup was created while the key was extractable: can restore it from that backup"
-	}
-
 	switch g.Way {
 	case access.Role:
 		if g.Barred {
@@ -96,7 +88,8 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			return phrase{who: "The custodians of the authentication code on %s", noun: "node", how: "Can " + use + " together. " +
 				"Keyferry does not know who they are."}, node
 		}
-		return phrase{who: describeQuorum(g), noun: "custodian", how: "Can rebuild the shared code" + describeRebuild(g) + ", and " + use + " with it."}, g.Members
+		return phrase{who: describeQuorum(g), noun: "custodian",
+			how: "Can rebuild the shared code" + describeRebuild(g) + ", and " + use + " with it."}, g.Members
 	case access.Copy:
 		return phrase{who: "Synchronization to %s", noun: "node",
 			how: "Keys that can leave their HSM are copied there automatically from " + nodes(g.Members) + "."}, node
@@ -107,22 +100,16 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return phrase{who: "As application: %s", noun: "application",
 			how: "Gets the authentication code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
 	case access.Client:
-		if g.Replicas {
-			return phrase{who: "Everyone who can read the secret of the replicas: %s", noun: "client",
-					how: "With its credential and PIN, can " + clientRights(g.Rights) + " from any machine, without approval, on nodes where the slot is active."},
-				[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
-		}
-		return phrase{who: "As client: %s", noun: "client", how: "Can " + clientRights(g.Rights) + ", without approval, on nodes where the slot is active."},
-			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
+		return describeClient(g)
 	case access.RecoveryCode:
 		return phrase{who: "Anyone with the recovery code (check value %s)",
 			how: "Can read the authentication codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
 		return phrase{who: "Anyone with the recovery code (check value %s)",
-			how: restore + " alone and " + w.anyHSM() + ". Can read the authentication codes that nodes store from any backup."}, name
+			how: w.restores() + " alone and " + w.anyHSM() + ". Can read the authentication codes that nodes store from any backup."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
-			how: restore + " " + w.anyHSM() + ", together with the recovery code. " +
+			how: w.restores() + " " + w.anyHSM() + ", together with the recovery code. " +
 				"Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
 	case access.SpareCode:
 		how := "With a copy of the cluster's data, can open the key domain and its SO PINs, without the recovery code or smart cards. " +
@@ -145,11 +132,32 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 	return describeLimit(g)
 }
 
+// restores returns the beginning of a sentence on what the holder of a backup's secrets can restore.
+func (w keyTraits) restores() string {
+	switch {
+	case w.nonExtractable:
+		return "Only if a backup was created while the key was extractable: can restore it from that backup"
+	case w.keys == manyKeys:
+		return "Can restore the keys that can leave their HSM from a backup"
+	}
+	return "Can restore " + w.keys + " from a backup"
+}
+
 func (w keyTraits) anyHSM() string {
 	if w.wrapped {
 		return "on any HSM (unless the backup needs a wrapping key)"
 	}
 	return "on any HSM"
+}
+
+func describeClient(g access.Grant) (phrase, []string) {
+	names := []string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
+	rights := clientRights(g.Rights)
+	if g.Replicas {
+		return phrase{who: "Everyone who can read the secret of the replicas: %s", noun: "client",
+			how: "With its credential and PIN, can " + rights + " from any machine, without approval, on nodes where the slot is active."}, names
+	}
+	return phrase{who: "As client: %s", noun: "client", how: "Can " + rights + ", without approval, on nodes where the slot is active."}, names
 }
 
 func clientRights(rights []string) string {
@@ -213,7 +221,8 @@ func describeEscrow(g access.Grant) (phrase, []string) {
 		return phrase{who: "Too few people can approve a recovery",
 			how: fmt.Sprintf("%s A recovery needs %s, and %d can be given.", kept, approvals(g.Approvals), len(g.Members))}, nil
 	}
-	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account", how: "Can recover the copy into a slot. " + kept}, g.Members
+	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account",
+		how: "Can recover the copy into a slot. " + kept}, g.Members
 }
 
 // describeRemovedToken describes the state in which a token left its slot, since Keyferry no longer sees it.

@@ -50,70 +50,15 @@ func guardDigests(s *fsm.State) (access, all string) {
 	}
 
 	for _, label := range s.Labels() {
-		slot := s.Labeled(label)
-		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
-		if slot.Domain.ID != "" {
-			d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)
-		}
-		if slot.Domain.HasSpare() {
-			d.line("spare %s", slot.Domain.Sealed.Spare.Code)
-		}
-
-		for _, k := range slot.WrappingKeys {
-			d.line("wrapping key %s %q %t", k.ID, k.Holders, k.Ended)
-		}
-
-		if slot.Isolated {
-			d.line("isolated")
-		}
-
-		for act, p := range sortedEntries(slot.Policies) {
-			d.line("own policy %q %d", act, p.Version)
-		}
-
-		for _, split := range slot.Custody {
-			d.line("split %q", split.ID)
-		}
-
-		for node, seat := range sortedEntries(slot.Seats) {
-			d.line("seat %q %q %t %d %t", node, seat.Mode, seat.Kept, seat.Level, seat.Waits)
-		}
+		d.addSlot(label, s.Labeled(label))
 	}
 
-	for name, a := range sortedEntries(s.Accounts) {
-		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
-		for _, p := range a.Passkeys {
-			d.line("passkey %q", p.ID)
-		}
-		for _, c := range a.Certificates {
-			d.line("certificate %q", c.Fingerprint)
-		}
-	}
-
-	for name, c := range sortedEntries(s.Custodians) {
-		d.line("custodian %q %q", name, c.Sealed)
-		for _, card := range c.Cards {
-			d.line("card %x %d", card.Point, card.Added.UnixNano()) // it gets its shares when it is added
-		}
-	}
-
+	d.addPeople(s)
 	for act, p := range sortedEntries(s.Policies) {
 		d.line("policy %q %d", act, p.Version)
 	}
 
-	for name, a := range sortedEntries(s.Apps) {
-		d.line("application %q %d", name, a.Version)
-	}
-
-	for name, c := range sortedEntries(s.SigningClients) {
-		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
-		if c.Version > 0 {
-			d.line("version %d", c.Version)
-		}
-		if c.Enrolled() { // a machine cannot be resumed with a certificate that the backup lacks
-			d.line("machine %q", c.Machine.Certificate.Hash)
-		}
-	}
+	d.addPrograms(s)
 
 	d.line("escrow %q", slices.Sorted(maps.Keys(s.Escrow.Masters)))
 	for fp, e := range sortedEntries(s.Escrow.Keys) {
@@ -130,6 +75,74 @@ func guardDigests(s *fsm.State) (access, all string) {
 		d.line("revocations %q %v %d", fp, l.Settings, l.Version)
 	}
 	return access, d.String()
+}
+
+// addSlot adds the settings that protect a slot.
+func (d digest) addSlot(label string, slot fsm.Slot) {
+	d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
+	if slot.Domain.ID != "" {
+		d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)
+	}
+	if slot.Domain.HasSpare() {
+		d.line("spare %s", slot.Domain.Sealed.Spare.Code)
+	}
+
+	for _, k := range slot.WrappingKeys {
+		d.line("wrapping key %s %q %t", k.ID, k.Holders, k.Ended)
+	}
+
+	if slot.Isolated {
+		d.line("isolated")
+	}
+
+	for act, p := range sortedEntries(slot.Policies) {
+		d.line("own policy %q %d", act, p.Version)
+	}
+
+	for _, split := range slot.Custody {
+		d.line("split %q", split.ID)
+	}
+
+	for node, seat := range sortedEntries(slot.Seats) {
+		d.line("seat %q %q %t %d %t", node, seat.Mode, seat.Kept, seat.Level, seat.Waits)
+	}
+}
+
+// addPeople adds the accounts and the custodians, with their credentials.
+func (d digest) addPeople(s *fsm.State) {
+	for name, a := range sortedEntries(s.Accounts) {
+		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
+		for _, p := range a.Passkeys {
+			d.line("passkey %q", p.ID)
+		}
+		for _, c := range a.Certificates {
+			d.line("certificate %q", c.Fingerprint)
+		}
+	}
+
+	for name, c := range sortedEntries(s.Custodians) {
+		d.line("custodian %q %q", name, c.Sealed)
+		for _, card := range c.Cards {
+			d.line("card %x %d", card.Point, card.Added.UnixNano()) // it gets its shares when it is added
+		}
+	}
+}
+
+// addPrograms adds the applications and the PKCS#11 clients.
+func (d digest) addPrograms(s *fsm.State) {
+	for name, a := range sortedEntries(s.Apps) {
+		d.line("application %q %d", name, a.Version)
+	}
+
+	for name, c := range sortedEntries(s.SigningClients) {
+		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
+		if c.Version > 0 {
+			d.line("version %d", c.Version)
+		}
+		if c.Enrolled() { // a machine cannot be resumed with a certificate that the backup lacks
+			d.line("machine %q", c.Machine.Certificate.Hash)
+		}
+	}
 }
 
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,

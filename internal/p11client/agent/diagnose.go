@@ -51,19 +51,8 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		// adviseReplica rewords problems that later steps may still add, so it has to run last, whichever step returns.
 		defer r.adviseReplica(time.Now())
 	}
-	if unrenewed != nil {
-		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
-	}
 
-	for _, name := range slices.Sorted(maps.Keys(c.addresses)) {
-		if !slices.ContainsFunc(e.Nodes, func(n p11client.Node) bool { return n.Name == name }) {
-			r.warn("unknown_node", "The agent has an --address for %s, and the cluster has no node of that name.", name)
-		}
-	}
-
-	if unsaved != nil {
-		r.warn("not_stored", "Changes of the cluster will be forgotten at a restart: %v.", unsaved)
-	}
+	c.checkUpkeep(r, e, unrenewed, unsaved)
 	if len(r.Problems) > 0 {
 		return
 	}
@@ -93,25 +82,47 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 		return
 	}
 
+	c.tryKey(ctx, r, e, proof, keys, check.Sign)
+}
+
+// checkUpkeep warns of what the agent could not renew or store, and of addresses that it has for unknown nodes.
+func (c *client) checkUpkeep(r *Report, e enrollment, unrenewed, unsaved error) {
+	if unrenewed != nil {
+		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(c.addresses)) {
+		if !slices.ContainsFunc(e.Nodes, func(n p11client.Node) bool { return n.Name == name }) {
+			r.warn("unknown_node", "The agent has an --address for %s, and the cluster has no node of that name.", name)
+		}
+	}
+
+	if unsaved != nil {
+		r.warn("not_stored", "Changes of the cluster will be forgotten at a restart: %v.", unsaved)
+	}
+}
+
+// tryKey makes a test signature with the key that has name as its label, ID or fingerprint. A client that may not sign decrypts instead.
+func (c *client) tryKey(ctx context.Context, r *Report, e enrollment, proof p11client.Proof, keys []p11client.Object, name string) {
 	keys = slices.DeleteFunc(keys, func(o p11client.Object) bool {
-		return o.Label != check.Sign && hex.EncodeToString(o.ID) != check.Sign && (len(check.Sign) < shortFingerprint || !strings.HasPrefix(o.Ref, check.Sign))
+		return o.Label != name && hex.EncodeToString(o.ID) != name && (len(name) < shortFingerprint || !strings.HasPrefix(o.Ref, name))
 	})
 
 	if len(keys) > 1 {
 		r.warn("several_keys", "%d keys are called %q, and only the one with the ID %x was tried. Give an ID or a fingerprint to try another.",
-			len(keys), check.Sign, keys[0].ID)
+			len(keys), name, keys[0].ID)
 	}
 	if len(keys) == 0 {
-		r.problem("no_such_key", "This client has no key %q. %s", check.Sign, keyVisibilityHint)
+		r.problem("no_such_key", "This client has no key %q. %s", name, keyVisibilityHint)
 	} else if onlyDecrypts(e.welcome(), keys[0]) {
 		err := cryptoki.TryDecrypting(ctx, c.slot, proof, keys[0])
 		r.Works = err == nil
 		r.Decryption = true
 		if err != nil {
-			r.problem("no_signature", "The test decryption with %q has failed: %v.", check.Sign, err)
+			r.problem("no_signature", "The test decryption with %q has failed: %v.", name, err)
 		}
 	} else if err := testSignature(ctx, c.slot, proof, keys[0]); err != nil {
-		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
+		r.problem("no_signature", "The test signature with %q has failed: %v.", name, err)
 	} else {
 		r.Works = true
 		r.Secret = keys[0].Class == p11client.SecretKey
@@ -153,63 +164,91 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 	r.Expires = e.Until
 	r.CertificateExpires = leaf.NotAfter
 
-	var ready int     // nodes that can use the slot
-	var accepting int // nodes that have answered the probe without an error
-	var current int   // nodes that are in contact with a majority
-	var refusal, clock error
-	var troubled []NodeReport
-	for _, n := range nodes {
-		report := describeNode(n, slices.ContainsFunc(e.Nodes, func(m p11client.Node) bool { return m.Name == n.Name && m.HasSlot }))
-		r.Nodes = append(r.Nodes, report)
-		switch report.State {
-		case NodeReady:
-			ready++
-		case NodeRefuses:
-			refusal = n.Err
-			fallthrough
-		case NodeUnreachable, NodeUnavailable:
-			troubled = append(troubled, report)
-		}
-
-		if n.Err == nil {
-			accepting++
-		}
-		if n.Welcome.Current {
-			current++
-		}
-		if errors.Is(n.Err, p11client.ErrClock) {
-			clock = n.Err
-		}
-	}
+	t := r.addNodes(e, nodes)
 
 	// Only a node in contact with a majority can show that another's refusal is out of date.
-	refused := refusal != nil && current == 0
-	again := `get a new enrollment code from WebConf, and run "sudo ` + r.enroll + ` --replace"`
-	switch code := p11client.CodeOf(refusal); {
-	case refused && now.After(leaf.NotAfter):
-		r.problem("certificate_expired", "The certificate of this machine expired on %s. If the clock is right, %s.", leaf.NotAfter.Format(time.DateOnly), again)
-	case refused && code == p11client.UnknownClient:
-		r.problem("revoked", "The cluster does not know this client: %v. To use it again, %s.", refusal, again)
-	case refused:
-		r.problem(string(code), "The cluster refuses this client: %v.", refusal)
+	refused := t.refusal != nil && t.current == 0
+	if refused {
+		r.explainRefusal(t.refusal, leaf.NotAfter, now)
 	}
 
-	if clock != nil && ready == 0 {
+	if t.wrongClock && t.ready == 0 {
 		r.problem("clock", "The clock of this machine or of the nodes is wrong. It is %s here.", now.UTC().Format(time.RFC3339))
 	} else if now.Before(leaf.NotBefore) {
-		r.warn("clock", "The clock of this machine is probably wrong: it is %s here, which is before its certificate was created.", now.UTC().Format(time.RFC3339))
+		r.warn("clock", "The clock of this machine is probably wrong: it is %s here, which is before its certificate was created.",
+			now.UTC().Format(time.RFC3339))
 	}
 
 	if refused {
 		return
 	}
 
+	r.checkAvailability(t, e.Slot)
+	if !e.Until.IsZero() && e.Until.Sub(now) < expiryWarning {
+		r.warn("expires_soon", "This client expires on %s.", e.Until.Format(time.DateOnly))
+	}
+}
+
+// A nodeTally sums up the answers of the nodes to a probe.
+type nodeTally struct {
+	ready      int          // nodes that can use the slot
+	accepting  int          // nodes that have answered the probe without an error
+	current    int          // nodes that are in contact with a majority
+	troubled   []NodeReport // nodes that refuse the client, cannot be reached, or cannot use the slot
+	refusal    error        // that of the last node that refuses the client
+	wrongClock bool         // the clocks of this machine and of a node disagree
+}
+
+// addNodes adds the state of each node to the report, and sums them up.
+func (r *Report) addNodes(e enrollment, nodes []failover.NodeState) nodeTally {
+	var t nodeTally
+	for _, n := range nodes {
+		report := describeNode(n, slices.ContainsFunc(e.Nodes, func(m p11client.Node) bool { return m.Name == n.Name && m.HasSlot }))
+		r.Nodes = append(r.Nodes, report)
+		switch report.State {
+		case NodeReady:
+			t.ready++
+		case NodeRefuses:
+			t.refusal = n.Err
+			fallthrough
+		case NodeUnreachable, NodeUnavailable:
+			t.troubled = append(t.troubled, report)
+		}
+
+		if n.Err == nil {
+			t.accepting++
+		}
+		if n.Welcome.Current {
+			t.current++
+		}
+		if errors.Is(n.Err, p11client.ErrClock) {
+			t.wrongClock = true
+		}
+	}
+	return t
+}
+
+// explainRefusal adds the problem that the cluster refuses this client, whose certificate is valid until notAfter.
+func (r *Report) explainRefusal(refusal error, notAfter, now time.Time) {
+	again := `get a new enrollment code from WebConf, and run "sudo ` + r.enroll + ` --replace"`
+	switch code := p11client.CodeOf(refusal); {
+	case now.After(notAfter):
+		r.problem("certificate_expired", "The certificate of this machine expired on %s. If the clock is right, %s.", notAfter.Format(time.DateOnly), again)
+	case code == p11client.UnknownClient:
+		r.problem("revoked", "The cluster does not know this client: %v. To use it again, %s.", refusal, again)
+	default:
+		r.problem(string(code), "The cluster refuses this client: %v.", refusal)
+	}
+}
+
+// checkAvailability adds findings on the nodes that cannot use the slot. They are only warnings while another node can.
+func (r *Report) checkAvailability(t nodeTally, slot string) {
 	add := r.warn
-	if ready == 0 {
+	if t.ready == 0 {
 		add = r.problem
 	}
 
-	for _, n := range troubled {
+	for _, n := range t.troubled {
 		switch n.State {
 		case NodeUnreachable:
 			add("node_unreachable", "The node %s cannot be reached: %s.", n.Name, n.Detail)
@@ -221,17 +260,14 @@ func (r *Report) checkNodes(e enrollment, nodes []failover.NodeState, now time.T
 	}
 
 	switch {
-	case ready == 0 && len(troubled) == 0:
-		r.problem("no_slot", "No node has the slot %s.", e.Slot)
-	case ready == 1:
+	case t.ready == 0 && len(t.troubled) == 0:
+		r.problem("no_slot", "No node has the slot %s.", slot)
+	case t.ready == 1:
 		r.warn("one_node", "Only one node can use the slot. If that node fails, programs cannot sign.")
 	}
 
-	if accepting > 0 && current == 0 {
+	if t.accepting > 0 && t.current == 0 {
 		r.warn("no_majority", "No node that answers is in contact with a majority. Keys can be used, but not created or changed.")
-	}
-	if !e.Until.IsZero() && e.Until.Sub(now) < expiryWarning {
-		r.warn("expires_soon", "This client expires on %s.", e.Until.Format(time.DateOnly))
 	}
 }
 
@@ -284,9 +320,10 @@ func (r *Report) checkKeys(w p11client.Welcome, keys []p11client.Object) {
 	}
 	slices.Sort(r.Keys)
 
+	usingRights := []p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightHMAC}
 	switch {
 	case usable:
-	case !slices.ContainsFunc([]p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightHMAC}, w.May):
+	case !slices.ContainsFunc(usingRights, w.May):
 		r.problem("no_right", "This client may neither sign nor decrypt. A crypto officer can grant that.")
 	case w.May(p11client.RightCreate) || w.May(p11client.RightSingleCopies):
 		r.warn("no_key", "This client has no key that it can use yet. It may create one.")

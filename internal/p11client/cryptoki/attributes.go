@@ -125,7 +125,11 @@ func (o *object) attribute(typ uint64) ([]byte, bool) {
 	if usage, isUsage := usageAttributes[typ]; isUsage {
 		return o.usageAttribute(typ, usage)
 	}
+	return o.attributeOfAnyKey(typ)
+}
 
+// attributeOfAnyKey returns the attributes of a public, private or secret key, other than its usages and those that all objects have.
+func (o *object) attributeOfAnyKey(typ uint64) ([]byte, bool) {
 	hidden := o.Class.Hidden()
 	private := o.Class == p11client.PrivateKey
 	switch typ {
@@ -179,7 +183,8 @@ var usageAttributes = map[uint64]p11client.Usage{pkcs11.CKA_SIGN: p11client.UseS
 	pkcs11.CKA_UNWRAP: p11client.UseUnwrap, pkcs11.CKA_WRAP: p11client.UseWrap, pkcs11.CKA_DERIVE: p11client.UseDerive}
 
 // ofPrivateHalf maps the usages of a public key to those that its Object has: the ones of the private key.
-var ofPrivateHalf = map[uint64]p11client.Usage{pkcs11.CKA_VERIFY: p11client.UseSign, pkcs11.CKA_ENCRYPT: p11client.UseDecrypt, pkcs11.CKA_WRAP: p11client.UseUnwrap}
+var ofPrivateHalf = map[uint64]p11client.Usage{pkcs11.CKA_VERIFY: p11client.UseSign, pkcs11.CKA_ENCRYPT: p11client.UseDecrypt,
+	pkcs11.CKA_WRAP: p11client.UseUnwrap}
 
 // usageAttribute returns the value of a usage flag such as CKA_SIGN, and whether the object has that attribute. A secret key has all of
 // them, and every key has CKA_DERIVE. Otherwise a public key has those in ofPrivateHalf, and a private key has the rest.

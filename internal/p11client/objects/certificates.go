@@ -181,11 +181,9 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		return plan{}, err
 	}
 
-	for _, e := range effects {
-		if own == nil && len(cert.ID) > 0 && bytes.Equal(e.key.ID, cert.ID) {
-			if own, err = c.keyToChange(e.key.fingerprint); err != nil {
-				return plan{}, err
-			}
+	if own == nil {
+		if own, err = c.affectedKeyWithID(effects, cert.ID); err != nil {
+			return plan{}, err
 		}
 	}
 
@@ -212,14 +210,9 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		list = append(list, certificateImportAct(effects[i].key, effects[i].purpose, act.Detail))
 	}
 
-	// A certificate that is taken from its key, by a removal or by another ID, is recorded in the key's history.
-	var keep *fsm.RemovedCertificate
-	if have := c.certs[cert.ref]; own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert)) {
-		if len(have.DER) > fsm.MaxKeptSize {
-			return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
-				"so only the tools of the HSM can remove it", fsm.MaxKeptSize)
-		}
-		keep = c.o.deps.History.Removed(c.objects, have.Certificate)
+	keep, err := c.historyRecord(cert, own, store)
+	if err != nil {
+		return plan{}, err
 	}
 
 	return plan{list, n.claims(cert.ref, order.Key), n, func(ctx context.Context, act string) ([]p11client.Object, error) {
@@ -228,6 +221,32 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		}
 		return []p11client.Object{cert.object()}, nil
 	}}, nil
+}
+
+// affectedKeyWithID returns the first key among effects that has an ID, or nil. It fails if the client may not change that key.
+func (c *change) affectedKeyWithID(effects []effect, id []byte) (*key, error) {
+	for _, e := range effects {
+		if len(id) > 0 && bytes.Equal(e.key.ID, id) {
+			return c.keyToChange(e.key.fingerprint)
+		}
+	}
+	return nil, nil
+}
+
+// historyRecord returns the record for the history of the key own, if cert is taken from that key by a removal or by another ID.
+// Otherwise it returns nil.
+func (c *change) historyRecord(cert *certificate, own *key, store bool) (*fsm.RemovedCertificate, error) {
+	have := c.certs[cert.ref]
+	taken := own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert))
+	if !taken {
+		return nil, nil
+	}
+
+	if len(have.DER) > fsm.MaxKeptSize {
+		return nil, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
+			"so only the tools of the HSM can remove it", fsm.MaxKeptSize)
+	}
+	return c.o.deps.History.Removed(c.objects, have.Certificate), nil
 }
 
 // detaches reports whether a certificate gets another ID, which is not that of its key.
@@ -277,7 +296,8 @@ func (c *change) orderCertificate(ctx context.Context, act, ref string, order fs
 		return slices.Contains(nodes, node) && (order.Key == "" || v.nodeHasKey(node, order.Key))
 	}
 
-	need := min(c.requiredCopies(), c.countTokens(c.participants(func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" })))
+	available := func(node string) bool { return counts(c.clientView, node) && c.unavailableReason(node) == "" }
+	need := min(c.requiredCopies(), c.countTokens(c.participants(available)))
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *clientView, node string) bool {
 		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
 	})

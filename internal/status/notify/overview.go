@@ -91,33 +91,15 @@ func (v NoticeView) State() string {
 // Overview combines the ledgers with the nodes' reports on their recipients.
 func (r *Reporter) Overview(ctx context.Context) Overview {
 	s := r.host.Standing()
-	questions := map[string]Query{}
-	asked := s.Notifying
-	if len(r.host.Shared().List) > 0 { // the leader knows which are absent, and it may have no recipient
-		asked = s.Answering
-	}
-
-	for _, node := range asked {
-		questions[node] = Query{}
-	}
-
-	reports := r.ask(ctx, questions)
-	reports[r.node] = r.Answer(Query{})
-	views := map[string]*RecipientView{}
-	view := func(name string) *RecipientView {
-		if views[name] == nil {
-			views[name] = &RecipientView{Name: name, Outlets: []Outlet{}}
-		}
-		return views[name]
-	}
-
+	reports := r.collectReports(ctx, s)
+	views := recipientViews{}
 	absent := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(reports)) {
 		for _, key := range reports[node].Absent {
 			absent[key] = true
 		}
 		for _, out := range reports[node].Outlets {
-			v := view(out.Name)
+			v := views.view(out.Name)
 			v.Outlets = append(v.Outlets, out)
 			v.delivered(out.Delivered, node)
 		}
@@ -126,34 +108,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 	o := Overview{Recipients: []RecipientView{}, Notices: []NoticeView{}}
 	for _, notices := range r.Ledgers() {
 		l := newLedger(notices)
-		waiting := map[string][]string{}
-		for _, to := range l.Recipients {
-			// A node counts as offline unless it has reported, or is online and has no recipients any more.
-			offline := without(to.Nodes, func(node string) bool {
-				_, answered := reports[node]
-				return answered || (slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node))
-			})
-			if views[to.Name] == nil && len(offline) == 0 { // a reload has just removed it
-				continue
-			}
-
-			v := view(to.Name)
-			v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
-			// The ledger's last delivery counts only if the recipient's settings were not saved after it.
-			if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) {
-				v.delivered(to.Delivered, to.By)
-			}
-			if to.Failures > v.Failures {
-				v.Failures = to.Failures
-				v.Next = to.Next
-			}
-
-			for _, n := range l.due(to, false) {
-				waiting[n.Key()] = append(waiting[n.Key()], to.Name)
-				v.Waiting++
-			}
-		}
-
+		waiting := views.addLedger(l, s, reports)
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
 			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to fsm.NoticeRecipient) bool { return wants(to, n) })
 			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
@@ -166,6 +121,66 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 	}
 	slices.SortStableFunc(o.Notices, func(a, b NoticeView) int { return a.Began.Compare(b.Began) })
 	return o
+}
+
+// collectReports returns the reports of this node and of the others that answer, by node.
+func (r *Reporter) collectReports(ctx context.Context, s NodeState) map[string]Report {
+	asked := s.Notifying
+	if len(r.host.Shared().List) > 0 { // the leader knows which are absent, and it may have no recipient
+		asked = s.Answering
+	}
+
+	questions := map[string]Query{}
+	for _, node := range asked {
+		questions[node] = Query{}
+	}
+
+	reports := r.ask(ctx, questions)
+	reports[r.node] = r.Answer(Query{})
+	return reports
+}
+
+// recipientViews holds the recipients of an Overview by name, while it is built.
+type recipientViews map[string]*RecipientView
+
+// view returns the view of a recipient, which it adds if necessary.
+func (views recipientViews) view(name string) *RecipientView {
+	if views[name] == nil {
+		views[name] = &RecipientView{Name: name, Outlets: []Outlet{}}
+	}
+	return views[name]
+}
+
+// addLedger adds what a ledger says about its recipients. It returns the recipients that wait for each notice, by the notice's key.
+func (views recipientViews) addLedger(l *ledger, s NodeState, reports map[string]Report) map[string][]string {
+	waiting := map[string][]string{}
+	for _, to := range l.Recipients {
+		// A node counts as offline unless it has reported, or is online and has no recipients any more.
+		offline := without(to.Nodes, func(node string) bool {
+			_, answered := reports[node]
+			return answered || (slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node))
+		})
+		if views[to.Name] == nil && len(offline) == 0 { // a reload has just removed it
+			continue
+		}
+
+		v := views.view(to.Name)
+		v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
+		// The ledger's last delivery counts only if the recipient's settings were not saved after it.
+		if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) {
+			v.delivered(to.Delivered, to.By)
+		}
+		if to.Failures > v.Failures {
+			v.Failures = to.Failures
+			v.Next = to.Next
+		}
+
+		for _, n := range l.due(to, false) {
+			waiting[n.Key()] = append(waiting[n.Key()], to.Name)
+			v.Waiting++
+		}
+	}
+	return waiting
 }
 
 func (v *RecipientView) delivered(at time.Time, by string) {

@@ -49,13 +49,19 @@ func (r Route) run(c *Call) error {
 			return err
 		}
 	}
+	return r.runOn(c, nodes)
+}
 
+// runOn sends the form to each of the nodes in turn, and answers the browser.
+func (r Route) runOn(c *Call, nodes []string) error {
+	sent := c.Request().PostForm
+	here := c.Member.Name()
 	run := r.selection.newRun(c)
 	c.Review.Nodes = nodes
 	// This node's own turn uses a copy of the call, which collects the response instead of writing it to the browser.
 	local := *c
-
 	local.Answer = &forward.Answer{}
+
 	// A form that sends an existing authentication code stops early, so that a wrong code does not use up an attempt on every token. In the
 	// form for a new slot, "code" is the code to set, and is not tried.
 	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot")
@@ -76,7 +82,12 @@ func (r Route) run(c *Call) error {
 	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
 		return c.askReviewOn(run, at)
 	}
+	return c.showOutcome(run, nodes, &local)
+}
 
+// showOutcome answers the browser after a run: with the rejected form, the next page, or the page of results. local is the call with
+// which this node has handled its own turn.
+func (c *Call) showOutcome(run forward.Run, nodes []string, local *Call) error {
 	form, wrong := forward.Rejection(run.Results)
 	if len(nodes) == 0 {
 		wrong = []forward.FieldError{{Field: OnField, Text: noneSelected}}

@@ -50,34 +50,7 @@ from the terminal or from standard input, and is not stored.`,
 				return base.UsageError("--replace needs --piv-slot: other keys are never overwritten")
 			}
 
-			warning := warningFor(c.Context(), a, q)
-			if err := warnBeforeCreating(a, warning); err != nil {
-				return err
-			}
-
-			made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
-				return api.CreateKey.Call(c.Context(), a.Client(), q)
-			})
-			if warning == "" && made.Warning != "" { // the self-test has ended meanwhile
-				fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Warning))
-			}
-			if err == nil && n.Escrow {
-				a.WarnOfEscrow(c.Context(), args[0], made.Fingerprint)
-			}
-			if err == nil && pubkey.IsMLDSA(made.Type) && !q.NotExtractable {
-				warnOfBlocked(c.Context(), a, made)
-			}
-
-			return a.Show(made, err, func(row func(...any)) {
-				row("Label", made.Label)
-				row("ID", made.ID)
-				row("Type", made.Type)
-				row("Fingerprint", made.Fingerprint)
-				row("Created on", made.Node)
-				if q.NotExtractable {
-					row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
-				}
-			})
+			return createKey(c.Context(), a, &q)
 		},
 	}
 
@@ -92,6 +65,38 @@ from the terminal or from standard input, and is not stored.`,
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
 	return c
+}
+
+// createKey creates a key and shows it, with the warnings that apply before and afterwards.
+func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error {
+	warning := warningFor(ctx, a, *q)
+	if err := warnBeforeCreating(a, warning); err != nil {
+		return err
+	}
+
+	made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
+		return api.CreateKey.Call(ctx, a.Client(), *q)
+	})
+	if warning == "" && made.Warning != "" { // the self-test has ended meanwhile
+		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Warning))
+	}
+	if err == nil && q.NewKey.Escrow {
+		a.WarnOfEscrow(ctx, q.Slot, made.Fingerprint)
+	}
+	if err == nil && pubkey.IsMLDSA(made.Type) && !q.NotExtractable {
+		warnOfBlocked(ctx, a, made)
+	}
+
+	return a.Show(made, err, func(row func(...any)) {
+		row("Label", made.Label)
+		row("ID", made.ID)
+		row("Type", made.Type)
+		row("Fingerprint", made.Fingerprint)
+		row("Created on", made.Node)
+		if q.NotExtractable {
+			row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
+		}
+	})
 }
 
 // warningFor returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.

@@ -23,36 +23,7 @@ func slotCreate(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create (SLOT | --all)",
 		Short: "Create a slot on this node, or with --node on others",
-		Long: `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
-name that all nodes share, with a token on each node. --node all creates it on every node that lacks
-it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
-
---for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
-` + presetHelp() + `The command leaves out what is not possible, and says so. A key domain is final, and a new token
-without one cannot get one later.
-
---mode says who has the token's authentication code (user PIN):
-  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
-             after a restart. A thief of the machine may be able to use the keys.
-  manual     people choose the code, and it is not stored. After a restart the slot stays closed
-             until it is entered.
-  stored     with --serial: the token keeps the code that people know, and the node stores it
-             encrypted. The slot becomes active automatically after a restart.
-The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
-its code (manual). After a restore, the token gets the mode and module of the lost one.
-
-A token that was removed from a slot comes back with its mode and security level, and with the allowed
-purposes, accounts and synchronization of that slot. If only this node knows its code, the label is enough.
-
---sync says how keys of a new slot get to the other nodes:
-  automatic  automatically (default)
-  approval   after release by a person
-  files      in package files (default for an existing token with keys)
-Change it later with "keyferry slots sync".
-
-In manual mode, and with --serial, the command asks for the code. You have to confirm, on the
-terminal or with a flag, what would lock out programs, let this node alone activate a slot whose
-code people have elsewhere, or send the keys of an existing token to other nodes.`,
+		Long:  slotCreateHelp(),
 		Args: func(c *cobra.Command, args []string) error {
 			if all {
 				return cobra.NoArgs(c, args)
@@ -72,7 +43,10 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 			if all {
 				return createLackingSlots(c.Context(), a, n)
 			}
-			if n.Label, n.Uses = strings.TrimSpace(args[0]), base.SplitList(uses); c.Flags().Changed("allow") && len(n.Uses) == 0 {
+
+			n.Label = strings.TrimSpace(args[0])
+			n.Uses = base.SplitList(uses)
+			if c.Flags().Changed("allow") && len(n.Uses) == 0 {
 				return base.UsageError("--allow is empty: name at least one purpose")
 			}
 
@@ -110,6 +84,39 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
 	return a.OnNodes(c)
+}
+
+func slotCreateHelp() string {
+	return `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
+name that all nodes share, with a token on each node. --node all creates it on every node that lacks
+it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
+
+--for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
+` + presetHelp() + `The command leaves out what is not possible, and says so. A key domain is final, and a new token
+without one cannot get one later.
+
+--mode says who has the token's authentication code (user PIN):
+  generated  the node creates the code and stores it encrypted. The slot becomes active automatically
+             after a restart. A thief of the machine may be able to use the keys.
+  manual     people choose the code, and it is not stored. After a restart the slot stays closed
+             until it is entered.
+  stored     with --serial: the token keeps the code that people know, and the node stores it
+             encrypted. The slot becomes active automatically after a restart.
+The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
+its code (manual). After a restore, the token gets the mode and module of the lost one.
+
+A token that was removed from a slot comes back with its mode and security level, and with the allowed
+purposes, accounts and synchronization of that slot. If only this node knows its code, the label is enough.
+
+--sync says how keys of a new slot get to the other nodes:
+  automatic  automatically (default)
+  approval   after release by a person
+  files      in package files (default for an existing token with keys)
+Change it later with "keyferry slots sync".
+
+In manual mode, and with --serial, the command asks for the code. You have to confirm, on the
+terminal or with a flag, what would lock out programs, let this node alone activate a slot whose
+code people have elsewhere, or send the keys of an existing token to other nodes.`
 }
 
 func presetHelp() (text string) {
