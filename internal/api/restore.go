@@ -141,6 +141,18 @@ var UnlockRestore = declare[restoreflow.View](Spec{
 	Method: post, Path: "/restore/code", May: fsm.MayCreateCluster, Always: true,
 }, exampleRecoveryCode)
 
+// ChooseHistory names the history to restore, if the plan lists several. It needs the recovery code
+// first, and lasts as long as that.
+var ChooseHistory = declare[restoreflow.View](Spec{
+	Name: "ChooseHistory", Summary: "Choose the history that a restore continues",
+	Method: post, Path: "/restore/history", May: fsm.MayCreateCluster, Always: true,
+}, ChooseHistoryRequest{History: "3fa9c210"})
+
+// ChooseHistoryRequest names a history.
+type ChooseHistoryRequest struct {
+	History string `json:"history"` // its ID in the plan, or the name of the backup to restore; required
+}
+
 // GetRestore returns how far the restore of a cluster has come on this node. The error is not_found if
 // the node is in a cluster without an open restore.
 var GetRestore = declare[restoreflow.View](Spec{

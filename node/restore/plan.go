@@ -18,7 +18,7 @@ import (
 
 // followPlan marks the keys of a slot that the restore plan does not take from this backup. then returns the state in the backup.
 func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error), slot Slot) error {
-	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Created.After(s.Backup.After.Made) {
+	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID {
 		return nil
 	}
 
@@ -27,6 +27,9 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 		return nil
 	}
 
+	// The state knows nothing of a backup that it does not include, or that the restored cluster has created.
+	after := s.Backup.After
+	ofLostCluster := includes(s, m) && m.Cluster.Generation != s.Cluster.Generation
 	taken := catalog.NamesInLost(s, lost)
 	for i := range slot.Keys {
 		k := &slot.Keys[i]
@@ -38,10 +41,13 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 		want, expected := lost.Keys[fp]
 		_, vanished := s.VanishedKey(slot.Slot, fp)
 		switch {
+		case want.GivenUp:
+			k.Deleted = "a later backup says that the cluster had destroyed or removed it"
+		case !ofLostCluster:
 		case vanished && taken.Other(fsm.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
 			k.Deleted = "it had vanished before the cluster was lost, and another key has its ID, or a label that they may not share"
-		case !expected && !vanished && m.Created.Before(s.Backup.After.Made):
-			k.Deleted = "the cluster no longer had it at " + s.Backup.After.Made.UTC().Format(time.RFC3339)
+		case !expected && !vanished && m.ID != after.Backup:
+			k.Deleted = "the cluster no longer had it at " + after.Made.UTC().Format(time.RFC3339)
 		case expected:
 			before, err := then()
 			if err != nil {
@@ -54,6 +60,11 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 	}
 
 	return nil
+}
+
+// includes reports whether the history of a state has passed through a backup of its cluster.
+func includes(s *fsm.State, m backup.Manifest) bool {
+	return s.Includes(m.Cluster.Generation, m.Audit.Seq, m.Audit.Hash)
 }
 
 // whereLatest completes a sentence with the backup that has the current names and certificates of a key, if that is known.
@@ -73,11 +84,12 @@ func whereLatest(k fsm.LostKey) string {
 // laterState returns a warning if a backup of the lost cluster has accounts or settings that the restored one lacks, or "".
 func laterState(s *fsm.State, m backup.Manifest) string {
 	after := s.Backup.After
-	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Cluster.Generation == s.Cluster.Generation || !m.Created.After(after.Made) {
+	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Cluster.Generation == s.Cluster.Generation || includes(s, m) {
 		return ""
 	}
-	return fmt.Sprintf("this backup is newer than the one of %s from which the cluster was restored. Only its keys are restored: "+
-		"repeat later changes to accounts, policies and slots, or restore the cluster again from the newest backup", after.Made.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("this backup is newer than the one of %s from which the cluster was restored, or has another history. "+
+		"Only its keys are restored: repeat later changes to accounts, policies and slots, or restore the cluster again from the newest backup",
+		after.Made.UTC().Format(time.RFC3339))
 }
 
 // Skipped returns why a key that could be imported is restored only if it is selected, or "".

@@ -23,7 +23,8 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 	restored := func(change func(*fsm.State)) *fsm.State {
 		found := checklist.Locate(lost, "node1", nil)[0]
 		keys := map[string]fsm.LostKey{awaited.Fingerprint: {Label: found.Label, Latest: found.Latest}}
-		s := &fsm.State{Cluster: lost.Cluster}
+		s := &fsm.State{Cluster: lost.Cluster, Audit: []fsm.Entry{{Seq: 1, Hash: "older"}, {Seq: 2, Hash: "restored"}}}
+		s.Cluster.Generation = "restored"
 		s.Backup.After = &fsm.Restored{Made: longAgo.AddDate(0, 0, 1), Nodes: []string{"node1"},
 			Slots: map[string]fsm.LostSlot{slot: {Label: slot, Keys: keys}}}
 		if change != nil {
@@ -32,6 +33,7 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 		return s
 	}
 
+	givenUp := func(s *fsm.State) { s.Backup.After.Slots[slot].Keys[awaited.Fingerprint] = fsm.LostKey{GivenUp: true} }
 	vanished := func(s *fsm.State) {
 		s.Vanished = map[string]fsm.Vanished{fsm.Destruction{Slot: slot, Key: former}.Name(): {Slot: slot, Key: former}}
 	}
@@ -47,11 +49,14 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 		{"the cluster no longer had it", restored(nil), former, "the cluster no longer had it"},
 		{"it had vanished", restored(vanished), former, ""},
 		{"it had vanished, and its ID is taken", restored(vanished), namesake, "another key has its ID"},
+		{"the backup has another history", restored(func(s *fsm.State) { s.Audit[0].Hash = "another" }), former, ""},
+		{"a later backup has given it up", restored(givenUp), awaited, "had destroyed or removed it"},
 		{"the restore is finished", restored(func(s *fsm.State) { s.Backup.After.Finished = longAgo }), former, ""},
 		{"the backup is of another cluster", restored(func(s *fsm.State) { s.Cluster.ID = "another" }), former, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			older := backup.Manifest{ID: "older", Node: "node1", Created: longAgo, Cluster: backup.Cluster{ID: lost.Cluster.ID}}
+			older := backup.Manifest{ID: "older", Node: "node1", Cluster: backup.Cluster{ID: lost.Cluster.ID}, Audit: backup.Audit{Seq: 1, Hash: "older"},
+				Created: longAgo.AddDate(1, 0, 0)} // the clock of its node was wrong
 			then := func() (*fsm.State, error) { return statetest.WithKey(lost, slot, "node1", c.key), nil }
 			name := coverage.KeyName{Fingerprint: c.key.Fingerprint, Class: c.key.Class, Label: c.key.Label, ID: c.key.ID}
 			keys := []Key{{Key: name, Action: keysync.ActionImport}}

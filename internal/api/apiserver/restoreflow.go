@@ -17,6 +17,9 @@ func restoreFlowRoutes() []route {
 		handle(api.UnlockRestore, func(c *call, q api.RecoveryCode) (restoreflow.View, error) {
 			return c.restoreProgress(c.cfg.Node.RestoreFlow().Unlock(c.actor, []byte(q.Code)))
 		}),
+		handle(api.ChooseHistory, func(c *call, q api.ChooseHistoryRequest) (restoreflow.View, error) {
+			return c.restoreProgress(c.cfg.Node.RestoreFlow().ChooseHistory(q.History))
+		}),
 		handle(api.GetRestore, func(c *call, _ api.None) (restoreflow.View, error) { return c.restoreProgress(nil) }),
 		handle(api.ContinueRestore, func(c *call, q restoreflow.Answers) (restoreflow.View, error) {
 			return c.restoreProgress(c.cfg.Node.RestoreFlow().Continue(c.actor, q))

@@ -71,6 +71,7 @@ const (
 	RestoreKey   Need = "restore-key"   // from the uploaded file
 	OtherBackup  Need = "other-backup"  // the uploaded file does not have the key
 	VendorBackup Need = "vendor-backup" // Keyferry could not copy the key from its HSM
+	Decide       Need = "decide"        // the backups disagree about a key
 	Enable       Need = "enable-account"
 	Resume       Need = "resume-client"
 	Join         Need = "join"

@@ -109,6 +109,7 @@ func unreadyTokens(slot fsm.Slot, mode string) (tasks []Task) {
 }
 
 func (f inputs) keys() (tasks []Task, summary string) {
+	var revived []Task
 	for label, lost := range f.after.Slots {
 		for fp, k := range lost.Keys {
 			if !k.Dismissed && !f.s.KeyRestored(label, fp) {
@@ -116,15 +117,30 @@ func (f inputs) keys() (tasks []Task, summary string) {
 				t.Need, t.Text = f.restoreMethod(label, fp, k)
 				tasks = append(tasks, t)
 			}
+			if f.s.KeyRevived(label, fp) {
+				revived = append(revived, Task{Name: cmp.Or(k.Label, acts.Short(fp)), Slot: label, Fingerprint: fp, Need: Decide,
+					Command: command("keys destroy", label, fp),
+					Text:    "It is back, but a later backup says that the lost cluster had destroyed or removed it. Destroy it, or dismiss it to keep it."})
+			}
 		}
 	}
 
-	order := []Need{OtherBackup, VendorBackup, OpenSlot, RestoreKey} // the easily overlooked come first
-	slices.SortFunc(tasks, func(a, b Task) int {
+	order := []Need{Decide, OtherBackup, VendorBackup, OpenSlot, RestoreKey} // the easily overlooked come first
+	byNeed := func(a, b Task) int {
 		return cmp.Or(slices.Index(order, a.Need)-slices.Index(order, b.Need), cmp.Compare(a.Slot, b.Slot),
 			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Fingerprint, b.Fingerprint))
-	})
-	return tasks, summarize(tasks, "key", "not restored")
+	}
+	slices.SortFunc(tasks, byNeed)
+	slices.SortFunc(revived, byNeed)
+
+	var sentences []string
+	if len(revived) > 0 {
+		sentences = append(sentences, summarize(revived, "key", "back, but not in the last state of the lost cluster"))
+	}
+	if len(tasks) > 0 {
+		sentences = append(sentences, summarize(tasks, "key", "not restored"))
+	}
+	return append(revived, tasks...), strings.Join(sentences, " ")
 }
 
 // restoreMethod returns how a missing key can be brought back, and the advice for the user.
@@ -137,6 +153,8 @@ func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 
 	destination, file, _ := strings.Cut(k.Stored, "/")
 	switch {
+	case k.Offered:
+		return Decide, `Only another history of the cluster has it. Restore it with "keyferry cluster restore --other-keys", or dismiss it.`
 	case k.Latest.Outdated && k.Stored != "":
 		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.",
 			file, destination)

@@ -51,7 +51,7 @@ func TestPlanWarnsOfFilesThatItCannotUse(t *testing.T) {
 		{"a later one with another code", archive{state: later(lost), day: 2, code: otherCode},
 			"needs the recovery code with the check value " + fsm.CheckValue(digestOf(otherCode))},
 		{"a later one whose parts do not fit", archive{state: later(lost), day: 2, node: "node9", signer: newSigner("node9")}, "cannot be used"},
-		{"one of another cluster", archive{state: &stranger, node: "node2"}, "Not used: 1 file of another cluster."},
+		{"one of another cluster", archive{state: &stranger, node: "node2", code: otherCode}, "Not used: 1 file of another cluster."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMachine(t)

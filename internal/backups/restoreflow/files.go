@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
@@ -38,6 +39,8 @@ type file struct {
 	backup.Manifest
 	path string
 
+	compared atomic.Pointer[comparison] // nil until compareSteps is done with it
+
 	mu     sync.Mutex
 	keys   map[slotKey]fsm.FoundKey // nil until it was opened
 	then   *fsm.State               // only its inventories; nil until they are needed
@@ -59,7 +62,7 @@ func (f *file) view() File {
 
 func (s *fileSet) dir() string { return filepath.Join(s.dataDir, "restore-files") }
 
-// list returns the files, the newest first. They include the one from which the cluster was restored.
+// list returns the files, the one with the longest audit chain first. They include the one from which the cluster was restored.
 func (s *fileSet) list() (list []*file, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +93,9 @@ func (s *fileSet) list() (list []*file, err error) {
 	}
 
 	s.known = known
-	slices.SortStableFunc(list, func(a, b *file) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(b.Index, a.Index)) })
+	slices.SortStableFunc(list, func(a, b *file) int {
+		return cmp.Or(cmp.Compare(b.Audit.Seq, a.Audit.Seq), cmp.Compare(b.Index, a.Index), b.Created.Compare(a.Created))
+	})
 	return list, nil
 }
 
@@ -138,6 +143,9 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 		return File{}, err
 	}
 
+	f.countArrival(1)
+	defer f.countArrival(-1)
+
 	digest := sha256.New()
 	held, size, err := backups.Hold(f.node.Dir, io.TeeReader(from, digest))
 	if err != nil {
@@ -159,6 +167,21 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 	}
 	_, err = f.files.list()
 	return (&file{Manifest: b.Manifest}).view(), err
+}
+
+func (f *Flow) countArrival(n int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.adding += n
+	f.added = time.Now()
+}
+
+// expectsFiles reports whether more files may be on their way. The steps wait for them, because the last one may say that a key of the
+// first was destroyed. If such a file comes too late, the checklist names the key.
+func (f *Flow) expectsFiles() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.adding > 0 || time.Since(f.added) < pause
 }
 
 // Discard removes the files and codes from a node that has not restored the cluster yet.

@@ -95,7 +95,7 @@ func (a archive) write(t *testing.T) []byte {
 	code := must(backup.ParseCode([]byte(cmp.Or(a.code, recoveryCode))))
 	last := a.state.Audit[len(a.state.Audit)-1]
 	m := backup.Manifest{
-		Cluster: backup.Cluster{ID: a.state.Cluster.ID, Name: a.state.Cluster.Name},
+		Cluster: backup.Cluster{ID: a.state.Cluster.ID, Name: a.state.Cluster.Name, Generation: a.state.Cluster.Generation},
 		Node:    cmp.Or(a.node, "node1"),
 		Created: longAgo.AddDate(0, 0, 1+a.day),
 		Program: "test",

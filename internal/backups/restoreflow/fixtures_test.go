@@ -3,6 +3,7 @@ package restoreflow
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -57,9 +58,18 @@ func lostCluster(keys ...fsm.Held) *fsm.State {
 
 // later returns a state with one more command and audit entry.
 func later(s *fsm.State) *fsm.State {
+	return recorded(s, fsm.Entry{Act: "backup.create", Actor: console})
+}
+
+// recorded returns a state with one more command, which has an audit entry.
+func recorded(s *fsm.State, e fsm.Entry) *fsm.State {
+	e.Seq = fsm.LastAuditSeq(s) + 1
+	e.Result = fsm.Done
+	e.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, s.Audit, e)))
+
 	next := *s
 	next.Index++
-	next.Audit = append(slices.Clone(s.Audit), fsm.Entry{Seq: next.Index, Hash: fmt.Sprintf("%064x", next.Index)})
+	next.Audit = append(slices.Clone(s.Audit), e)
 	return &next
 }
 
@@ -115,7 +125,8 @@ func restored(lost *fsm.State) *fsm.State {
 		awaited.Keys[k.Fingerprint] = fsm.LostKey{Label: k.Label, Latest: k.Latest}
 	}
 	s.Backup.After = &fsm.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]fsm.LostSlot{slot: awaited}}
-	return s
+	s.Backup.After.Seq = fsm.LastAuditSeq(lost)
+	return recorded(s, fsm.Entry{Act: "cluster.restore", Actor: console})
 }
 
 // withToken returns the state after a node has created its token in the slot, and has listed some keys on it.

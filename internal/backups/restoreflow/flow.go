@@ -31,13 +31,17 @@ type Flow struct {
 	wake  chan struct{} // tells Run that files, codes or answers have changed
 
 	planning sync.Mutex
-	plan     *Plan // the last one
+	plan     *Plan   // the last one
+	survey   *survey // the last one; see surveyOf
 
 	mu      sync.Mutex
 	member  *Member // nil until the node belongs to a cluster
 	session session
 	busy    []Step // what is running now
 	started int    // counts the steps that have begun
+
+	adding int       // the files that are arriving
+	added  time.Time // when the last one has arrived
 }
 
 // Node holds what a Flow needs of a node in any state.
@@ -67,10 +71,13 @@ type session struct {
 	end   *time.Timer
 	codes map[string]*backup.Code // recovery codes, by digest
 
+	history *file // the base that a person has chosen, or nil
+
 	actor     fsm.Actor         // for whom the flow acts; zero until somebody continues it
 	slotCodes map[string][]byte // authentication codes, by slot
 	module    string            // see Answers.Module
 	outdated  bool              // see Answers.Outdated
+	otherKeys bool              // see Answers.OtherKeys
 
 	attempts map[task]attempt
 	open     *opening
@@ -125,6 +132,7 @@ func (f *Flow) Stop() {
 	f.session = session{}
 	f.mu.Unlock()
 	f.node.Upload.Forget()
+	f.changed()
 }
 
 func (s *session) clearSlotCodes() {
@@ -214,6 +222,8 @@ type Answers struct {
 	Codes    []SlotCode `json:"codes,omitempty"`    // for the steps that ask for an authentication code
 	Module   string     `json:"module,omitempty"`   // the PKCS#11 module for slots whose earlier one is not on this node
 	Outdated bool       `json:"outdated,omitempty"` // restore keys with earlier names or certificates, if no file has the current ones
+
+	OtherKeys bool `json:"other_keys,omitempty"` // also restore the keys that only another history has
 }
 
 // A SlotCode is the authentication code of this node's token in a slot.
@@ -253,6 +263,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 		s.actor = actor
 		s.module = ""
 		s.outdated = false
+		s.otherKeys = false
 		s.open = nil
 	}
 
@@ -263,6 +274,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 
 	s.module = cmp.Or(a.Module, s.module)
 	s.outdated = s.outdated || a.Outdated
+	s.otherKeys = s.otherKeys || a.OtherKeys
 	s.attempts = map[task]attempt{}
 	return nil
 }
@@ -271,6 +283,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 func (f *Flow) changed() {
 	f.planning.Lock()
 	f.plan = nil
+	f.survey = nil
 	f.planning.Unlock()
 	select {
 	case f.wake <- struct{}{}:

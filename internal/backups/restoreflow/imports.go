@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -79,28 +78,24 @@ func (r *round) takeTurns(steps []Step) {
 	}
 }
 
-// base returns the file from which the cluster was restored, or nil.
-func (r *round) base() *file {
-	if i := slices.IndexFunc(r.files, func(f *file) bool { return f.ID == r.s.Backup.After.Backup }); i >= 0 {
-		return r.files[i]
-	}
-	return nil
-}
-
-// missingKeys returns the keys that no node has yet, by slot.
+// missingKeys returns the keys that the checklist waits for, by slot.
 func (r *round) missingKeys() map[string][]source {
-	base := r.base()
-	after := r.s.Backup.After
-	list := r.files
-	wanted := r.f.laterKeys(list, base)
-	maps.Copy(wanted, unrestored(r.s))
 	missing := map[string][]source{}
-	for _, k := range wanted {
-		if !after.Slots[k.Slot].Keys[k.Fingerprint].Dismissed && !r.s.KeyRestored(k.Slot, k.Fingerprint) {
-			missing[k.Slot] = append(missing[k.Slot], r.f.locate(k, list, base))
+	for label, lost := range r.s.Backup.After.Slots {
+		for fp, k := range lost.Keys {
+			if !k.Dismissed && !r.s.KeyRestored(label, fp) {
+				missing[label] = append(missing[label], r.f.locate(slotKey{label, fp}.wanted(k), r.files))
+			}
 		}
 	}
 	return missing
+}
+
+const offered = "only in another history. Restore the keys of other histories, or dismiss them"
+
+// isUndecided reports whether only another history has a key, and nobody has asked for it.
+func (r *round) isUndecided(k source) bool {
+	return r.s.Backup.After.Slots[k.Slot].Keys[k.Fingerprint].Offered && !r.otherKeys
 }
 
 // importStep imports the keys of the best file that has some. When no file has more, it says what is left.
@@ -112,6 +107,9 @@ func (r *round) importStep(label string, missing []source) Step {
 	for _, k := range missing {
 		a := r.attempts[task{slotKey{label, k.Fingerprint}, Import}]
 		switch {
+		case r.isUndecided(k):
+			left.Need = Decision
+			why.add(k, offered)
 		case a.problem != "":
 			left.State = Failed
 			why.add(k, a.problem)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/backups"
@@ -27,6 +26,9 @@ type Plan struct {
 	Cards    []string            `json:"cards,omitempty"`    // the smart cards that are needed, for display
 	Missing  int                 `json:"missing"`            // the number of keys that the files do not restore as they were
 	Warnings []string            `json:"warnings,omitempty"` // for display
+
+	Histories []History `json:"histories,omitempty"` // if the files have several; the plan is empty until one is chosen
+	History   string    `json:"history,omitempty"`   // the ID of the one that it restores
 }
 
 // A SlotPlan is the part of a Plan for one slot.
@@ -46,8 +48,13 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 		return f.plan, nil
 	}
 
-	p := &Plan{Slots: []SlotPlan{}, Officers: []string{}}
+	p := &Plan{Files: []File{}, Slots: []SlotPlan{}, Officers: []string{}}
 	chosen, own, err := f.chooseBase(ctx, list, p)
+	if chosen.file == nil && err == nil && len(p.Histories) > 0 {
+		f.node.Upload.Forget() // so that no earlier plan can be committed
+		p.askForHistory()
+		return p, nil
+	}
 	if chosen.file == nil {
 		return nil, err
 	}
@@ -74,7 +81,7 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 	}
 
 	p.Cluster, _ = f.node.Upload.Unlocked()
-	f.planSlots(ctx, p, lost, candidates(list, lost), base)
+	f.planSlots(ctx, p, chosen, candidates(list, lost))
 	for _, module := range f.node.Modules() {
 		if serial, _ := f.existingToken(ctx, module, identity.AdminLabel); serial != "" && !p.Cluster.SameHSM {
 			p.warn("Module %s has an admin token that these backups do not name. If it is that of a lost node, do not delete it: "+
@@ -120,15 +127,9 @@ func (p *Plan) needCards(lost *fsm.State, encoded []byte) {
 	}
 }
 
-func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *fsm.State, list []*file, base *file) {
-	inBase, _ := f.keysIn(base) // locate reports the error for each key
-	wanted := f.laterKeys(list, base)
+func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
+	lost := base.State
 	used := map[*file]bool{}
-	maps.Copy(wanted, unrestored(lost)) // it was lost again during a restore
-	for _, k := range checklist.Locate(lost, base.Node, slices.Collect(maps.Values(inBase))) {
-		wanted[slotKey{k.Slot, k.Fingerprint}] = k
-	}
-
 	for _, label := range lost.Labels() {
 		slot, current := lost.Slots[label]
 		if !current {
@@ -144,16 +145,18 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *fsm.State, list []*
 		kept = kept && p.Cluster.SameHSM
 		one := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}
 		missing := gaps{}
-		for _, k := range wanted {
-			if _, destroyed := lost.Destruction(label, k.Fingerprint); k.Slot != label || destroyed {
+		for id, wanted := range base.keys {
+			if id.slot != label {
 				continue
 			}
+
+			k := id.wanted(wanted)
 			if _, there := lost.Keys[label][f.node.Name].Keys[k.Fingerprint]; there && kept {
 				one.Keys++
 				continue
 			}
 
-			from := f.locate(k, list, base)
+			from := f.locate(k, list)
 			held, listed := lost.Keys[label][k.Latest.Node].Keys[k.Fingerprint]
 			if why := from.gap(lost, listed && !held.Extractable); why != "" {
 				missing.add(from, why)
@@ -173,18 +176,6 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, lost *fsm.State, list []*
 		}
 		one.Gaps = missing.sentences()
 		p.Slots = append(p.Slots, one)
-	}
-
-	later := map[string]int{}
-	for k := range wanted {
-		if lost.Labeled(k.slot).Label == "" {
-			later[k.slot]++
-		}
-	}
-
-	for _, label := range slices.Sorted(maps.Keys(later)) {
-		p.Missing += later[label]
-		p.Slots = append(p.Slots, SlotPlan{Slot: label, Gaps: []string{text.Plural(later[label], "key") + ". " + newerSlot}})
 	}
 
 	for _, from := range list {

@@ -99,7 +99,7 @@ func (f *Flow) Run(ctx context.Context) {
 			}
 			return
 		}
-		if r := f.newRound(m); r.actor.Kind == "" || !r.advance(ctx) {
+		if !f.newRound(m).advance(ctx) {
 			_ = retry.SleepOr(ctx, pause, f.wake) // the loop checks ctx
 		}
 	}
@@ -107,8 +107,18 @@ func (f *Flow) Run(ctx context.Context) {
 
 // advance takes one step, and reports whether there was one.
 func (r *round) advance(ctx context.Context) bool {
+	if (r.actor.Kind == "" && !r.unlocked) || r.f.expectsFiles() {
+		return false
+	}
+
 	list, err := r.f.files.list()
 	if err != nil { // View reports it
+		return false
+	}
+	if r.compare(ctx, list) {
+		return true
+	}
+	if r.actor.Kind == "" {
 		return false
 	}
 
@@ -138,6 +148,8 @@ func (r *round) advance(ctx context.Context) bool {
 // its slots. Relocking comes last: its cards may be lost.
 func (r *round) order(s Step) int {
 	switch s.Action {
+	case Compare:
+		return -3
 	case Create:
 		return -2
 	case Relock:

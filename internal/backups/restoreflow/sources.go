@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -29,7 +28,14 @@ type source struct {
 	why      error // why closed could not be opened
 }
 
-func (k source) name() string { return cmp.Or(k.Label, acts.Short(k.Fingerprint)) }
+func (k source) name() string { return keyName(k.Label, k.Fingerprint) }
+
+func keyName(label, fingerprint string) string { return cmp.Or(label, acts.Short(fingerprint)) }
+
+// wanted returns what locate needs to know of a key.
+func (id slotKey) wanted(k fsm.LostKey) fsm.FoundKey {
+	return fsm.FoundKey{Slot: id.slot, Fingerprint: id.fingerprint, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
+}
 
 func (f *file) hasSlot(label string) bool {
 	return slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Kind == backup.KindKeys && p.Slot == label })
@@ -67,7 +73,7 @@ func (f *Flow) isLatest(from *file, k fsm.FoundKey) bool {
 }
 
 // locate finds the first file that has a key as the lost cluster had it, or else the first that has it at all.
-func (f *Flow) locate(k fsm.FoundKey, list []*file, base *file) source {
+func (f *Flow) locate(k fsm.FoundKey, list []*file) source {
 	found := source{FoundKey: k}
 	for _, from := range list {
 		if !from.hasSlot(k.Slot) {
@@ -80,7 +86,7 @@ func (f *Flow) locate(k fsm.FoundKey, list []*file, base *file) source {
 			found.closed = from
 			found.why = err
 		case err != nil || !has:
-		case from.follows(base) || f.isLatest(from, k):
+		case f.isLatest(from, k):
 			return source{FoundKey: k, file: from}
 		case found.file == nil:
 			found.file = from
@@ -89,39 +95,6 @@ func (f *Flow) locate(k fsm.FoundKey, list []*file, base *file) source {
 	}
 
 	return found
-}
-
-// follows reports whether a file has a later state than base, which may be nil.
-func (f *file) follows(base *file) bool {
-	return base != nil && f.Cluster == base.Cluster && f.Created.After(base.Created) && f.Index > base.Index
-}
-
-// laterKeys returns the keys in files that follow base. The restored state may not know them.
-func (f *Flow) laterKeys(list []*file, base *file) map[slotKey]fsm.FoundKey {
-	later := map[slotKey]fsm.FoundKey{}
-	for _, from := range list {
-		if from.follows(base) {
-			keys, _ := f.keysIn(from) // the plan warns of later files
-			maps.Copy(later, keys)
-		}
-	}
-	return later
-}
-
-// unrestored returns the keys that an open restore still waits for.
-func unrestored(s *fsm.State) map[slotKey]fsm.FoundKey {
-	keys := map[slotKey]fsm.FoundKey{}
-	if !s.Unfinished() {
-		return keys
-	}
-	for label, lost := range s.Backup.After.Slots {
-		for fp, k := range lost.Keys {
-			if !k.Dismissed && !s.KeyRestored(label, fp) {
-				keys[slotKey{label, fp}] = fsm.FoundKey{Slot: label, Fingerprint: fp, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
-			}
-		}
-	}
-	return keys
 }
 
 // ofCluster returns the files of one cluster.

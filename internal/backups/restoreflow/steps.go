@@ -2,7 +2,6 @@ package restoreflow
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,7 +19,7 @@ import (
 // This file has the steps that prepare a token for its keys. A vacancy is the place of a lost token in a slot, with the settings that the
 // token had.
 
-const newerSlot = "The slot is newer than the restored settings. Create it with its protections, and it gets its keys."
+const newerSlot = "The slot is newer than the restored settings, or of another history. Create it with its protections, and it gets its keys."
 
 func pending(a Action, text string, do func(context.Context) error) Step {
 	return Step{State: Pending, Action: a, Text: text, do: do}
@@ -38,10 +37,16 @@ func waitingForCode(a Action, digest string) Step {
 func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 	r.files = candidates(list, r.s)
 	missing := r.missingKeys()
-	labels := slices.AppendSeq(slices.Collect(maps.Keys(missing)), maps.Keys(r.s.Backup.After.Slots))
+	unreported := r.compareSteps(ctx, list)
+	labels := slices.AppendSeq(slices.Collect(maps.Keys(unreported)), maps.Keys(r.s.Backup.After.Slots))
 	for _, label := range slices.Compact(slices.Sorted(slices.Values(labels))) {
+		if step, due := unreported[label]; due {
+			steps = append(steps, step)
+			continue
+		}
+
 		slot, exists := r.s.Slots[label]
-		if _, lost := r.s.Backup.After.Slots[label]; !lost && !exists {
+		if !exists && r.s.Backup.After.Slots[label].Later && len(missing[label]) > 0 {
 			steps = append(steps, Step{Slot: label, State: Waiting, Action: Create, Need: Person, Text: newerSlot})
 			continue
 		}
@@ -59,6 +64,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 			step = waiting(step.Action, Account, "A crypto officer of this slot has to log in and continue.")
 		}
 		step.Slot = label
+		step.Problems = append(step.Problems, r.unreadable(label)...)
 		steps = append(steps, r.after(step, r.attempts[step.task()]))
 	}
 
@@ -335,12 +341,8 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 
 // lastStep waits for the keys that other nodes already have.
 func (r *round) lastStep(slot fsm.Slot) Step {
-	for _, from := range r.files { // the restored state knows neither this code nor the keys that came with it
-		if from.follows(r.base()) && from.Domain != r.base().Domain && from.hasSlot(slot.Label) {
-			if _, err := r.f.keysIn(from); errors.Is(err, errNoCode) {
-				return waitingForCode(Import, from.Domain)
-			}
-		}
+	if from := r.uncompared(slot.Label); from != nil {
+		return waitingForCode(Import, from.Domain)
 	}
 
 	me := r.m.Name()

@@ -12,7 +12,7 @@ import (
 
 // A View says how far the restore has come on one node.
 type View struct {
-	Files    []File    `json:"files"`          // the backups that the node has, the newest first
+	Files    []File    `json:"files"`          // the backups that the node has, the latest first
 	Unlocked bool      `json:"unlocked"`       // it has a recovery code in memory
 	Until    time.Time `json:"until,omitzero"` // when it forgets all codes, and stops
 	Plan     *Plan     `json:"plan,omitempty"` // until the cluster is restored, if a recovery code opens a file
@@ -51,11 +51,12 @@ const (
 	Done    State = "done"
 )
 
-// Action is what a step does: "create", "activate", "share", "admit", "relock", "join", "list", "import" or "copy".
+// Action is what a step does: "compare", "create", "activate", "share", "admit", "relock", "join", "list", "import" or "copy".
 type Action string
 
 // The actions, in the order in which a token takes them.
 const (
+	Compare  Action = "compare"
 	Create   Action = "create"
 	Activate Action = "activate"
 	Share    Action = "share"
@@ -67,8 +68,8 @@ const (
 	Copy     Action = "copy"
 )
 
-// Need is what a step waits for: "recovery-code", "new-code", "code", "module", "account", "approval", "cards", "files"
-// or "person".
+// Need is what a step waits for: "recovery-code", "new-code", "code", "module", "account", "approval", "cards", "files",
+// "decision" or "person".
 type Need string
 
 // What a step can wait for.
@@ -81,7 +82,8 @@ const (
 	Approval     Need = "approval"
 	Cards        Need = "cards"
 	Files        Need = "files"
-	Person       Need = "person" // who takes the action outside the flow
+	Decision     Need = "decision" // whether to restore the keys that only another history has
+	Person       Need = "person"   // who takes the action outside the flow
 )
 
 // Count returns the number of steps in a state.

@@ -25,6 +25,9 @@ type Restored struct {
 
 	Setup LostSetup `json:"setup,omitzero" since:"6"`
 
+	Seq       uint64 `json:"seq,omitempty" since:"7"`       // the number of the last audit entry in the backup
+	Rehearsal bool   `json:"rehearsal,omitempty" since:"7"` // the cluster exists only to rehearse a restore
+
 	Dismissed []Dismissal `json:"dismissed,omitempty" since:"4"` // items of the checklist, oldest first
 	Finished  time.Time   `json:"finished,omitzero" since:"4"`   // when no item was open any more
 }
@@ -87,6 +90,9 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 
 	if next.Protocol() >= ProtocolSetup {
 		next.Backup.After.Setup = s.lostSetup(r.Destinations)
+	}
+	if next.Protocol() >= ProtocolHistories {
+		next.Backup.After.Seq = LastAuditSeq(s)
 	}
 
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,

@@ -101,7 +101,7 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 }
 
 // KeyRestored reports whether the checklist no longer waits for a key: a node has listed the key on its token since the restore, a person
-// has ordered its destruction, or a person has removed its last copy after the restore.
+// has ordered its destruction, a person has removed its last copy after the restore, or a later backup says that it was given up.
 func (s *State) KeyRestored(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if _, has := inv.Keys[fp]; has && !inv.Reported.IsZero() {
@@ -112,7 +112,7 @@ func (s *State) KeyRestored(slot, fp string) bool {
 		}
 	}
 	_, destroyed := s.Destruction(slot, fp)
-	return destroyed
+	return destroyed || s.lostSlot(slot).Keys[fp].GivenUp
 }
 
 // DismissItem ends an item of the checklist without doing it. For ItemKeys, it covers only the keys that it names.
@@ -171,7 +171,7 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 		entries = nil
 		for _, fp := range c.Keys {
 			k, lost := slot.Keys[fp]
-			if !lost || k.Dismissed || s.KeyRestored(c.Slot, fp) {
+			if !lost || k.Dismissed || (s.KeyRestored(c.Slot, fp) && !s.KeyRevived(c.Slot, fp)) {
 				return refuse("key-not-missing", clip(fp), c.Slot)
 			}
 			k.Dismissed = true

@@ -20,7 +20,16 @@ func checklistAll(s *State) {
 	k.Uploaded = true
 	k.Stored = "nas/backup.tar"
 	k.Dismissed = true
+	k.Offered = true
+	k.GivenUp = true
 	after.Slots["payments"].Keys["key-1"] = k
+
+	slot := after.Slots["payments"]
+	slot.Later = true
+	slot.AsOf = 2
+	after.Slots["payments"] = slot
+	after.Seq = 1
+	after.Rehearsal = true
 }
 
 func TestDismissItem(t *testing.T) {

@@ -13,6 +13,9 @@ type LostSlot struct {
 	Level  int                `json:"level,omitempty"`
 	Module string             `json:"module"`
 	Keys   map[string]LostKey `json:"keys,omitempty"` // by fingerprint: those of all nodes, except keys that were to be destroyed
+
+	Later bool   `json:"later,omitempty" since:"7"` // the restored backup lacks the slot, and another one has it
+	AsOf  uint64 `json:"as_of,omitempty" since:"7"` // the last audit entry of a later backup that has decided which keys are wanted
 }
 
 // A LostKey is a key that the lost cluster had.
@@ -26,6 +29,9 @@ type LostKey struct {
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 
 	Latest LatestCopy `json:"latest,omitzero" since:"5"`
+
+	Offered bool `json:"offered,omitempty" since:"7"`  // only another history has it, so a person decides whether to restore it
+	GivenUp bool `json:"given_up,omitempty" since:"7"` // a later backup says that the cluster had destroyed or removed it
 }
 
 // A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
@@ -71,7 +77,7 @@ func (s *State) recordLostCluster(lost *State, node string) {
 func (s *State) lostKeys(label string) map[string]LostKey {
 	keys := map[string]LostKey{}
 	for fp, k := range s.lostSlot(label).Keys {
-		if !s.knowsKey(label, fp) {
+		if !s.knowsKey(label, fp) && !k.GivenUp {
 			keys[fp] = k
 		}
 	}

@@ -13,6 +13,7 @@ var actWords = map[string]string{
 	"cluster.force":        "Node forced to continue without a majority",
 	"cluster.restore":      "Cluster restored from a backup",
 	"restore.dismiss":      "Item of the restore checklist dismissed",
+	"restore.expect":       "Keys of another backup added to the checklist",
 	"restore.finish":       "Restore checklist finished",
 	"backup.code":          "Recovery code created or confirmed",
 	"backup.card":          "Smart card for backups registered, or given to another person",

@@ -16,6 +16,7 @@ func SetupRoutes() []base.Route {
 		base.Post("/restore/file", base.Started, beforeRestore(uploadBackups)).Limit(base.MaxBackup),
 		base.Post("/restore/discard", base.Started, discardBackups),
 		base.Post("/restore/code", base.Started, beforeRestore(base.Throttled(unlockBackup))),
+		base.Post("/restore/history", base.Started, beforeRestore(chooseHistory)),
 		base.Post("/restore", base.Started, base.Throttled(restoreCluster)),
 	}
 }
@@ -81,6 +82,14 @@ func unlockBackup(c *base.Call) error {
 	}
 	if err != nil {
 		return c.ShowAgain(f, "code", httperr.Expose(err), showRestore)
+	}
+	return c.SeeOther("/restore")
+}
+
+func chooseHistory(c *base.Call) error {
+	f := c.ReadForm("history")
+	if err := c.Console.Node.RestoreFlow().ChooseHistory(f.Text("history")); err != nil {
+		return c.ShowAgain(f, "", httperr.Expose(err), showRestore)
 	}
 	return c.SeeOther("/restore")
 }

@@ -82,6 +82,7 @@ func stepLink(s restoreflow.Step) base.Crumb {
 		restoreflow.Module:   {Text: "Show modules", Path: "/hsm/modules"},
 		restoreflow.Account:  {Text: "Enable accounts", Path: "/backups/accounts"},
 		restoreflow.Approval: {Text: "Show request", Path: paths.Approval(s.Approval)},
+		restoreflow.Decision: {Text: "Dismiss keys", Path: paths.Checklist + "#item-keys"},
 		restoreflow.Files:    {Text: "Dismiss keys", Path: paths.Checklist + "#item-keys"},
 	}[s.Need]
 }
@@ -130,7 +131,7 @@ func continueFlow(c *base.Call) error {
 		return err
 	}
 
-	answers := restoreflow.Answers{Module: f.Text("module"), Outdated: f.Text("outdated") != ""}
+	answers := restoreflow.Answers{Module: f.Text("module"), Outdated: f.Text("outdated") != "", OtherKeys: f.Text("other-keys") != ""}
 	for _, row := range NewFlowView(v, nil).Rows {
 		if row.Field == "" || f.Secret(row.Field)+f.Secret("again-"+row.Field) == "" {
 			continue

@@ -25,6 +25,7 @@ import (
 type guidedRestore struct {
 	*base.App
 	people, codeFiles         []string // the values of --as and --code-file
+	history                   string
 	yes, dryRun, stop, reader bool
 	answers                   restoreflow.Answers
 	cards                     slotcmd.CardFlags
@@ -61,6 +62,8 @@ needed. One password for each --as follows. More in docs/guides/restore-a-cluste
 	c.Flags().StringArrayVar(&r.codeFiles, "code-file", nil, "read the authentication code of a slot from a file: `SLOT=FILE`; can be repeated")
 	c.Flags().StringVar(&r.answers.Module, "slot-module", "", "`name` of the PKCS#11 module for slots whose earlier one is not on this node")
 	c.Flags().BoolVar(&r.answers.Outdated, "outdated", false, "restore keys with earlier names or certificates, if no file has the current ones")
+	c.Flags().StringVar(&r.history, "history", "", "`ID` of the history to restore, if the backups have several; or the name of its last backup")
+	c.Flags().BoolVar(&r.answers.OtherKeys, "other-keys", false, "also restore the keys that only another history has")
 	c.Flags().BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	r.cards.AddModuleFlag(c)
 	c.MarkFlagsMutuallyExclusive("stop", "dry-run")
@@ -193,8 +196,8 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if v.Plan == nil {
-		return errors.New("somebody else has stopped the restore: run the command again")
+	if v, err = r.chooseHistory(ctx, v); err != nil {
+		return err
 	}
 	if err := r.Print(v, func(row func(...any)) { restorePlanRows(v, row) }); err != nil {
 		return err

@@ -83,6 +83,7 @@ func commandFor(s restoreflow.Step) string {
 		restoreflow.NewCode:  "cluster restore --code-file " + slot + "=FILE",
 		restoreflow.Module:   "cluster restore --slot-module NAME",
 		restoreflow.Files:    "cluster restore FILE, or keyferry backup checklist dismiss keys --slot " + slot + " --reason TEXT",
+		restoreflow.Decision: "cluster restore --other-keys, or keyferry backup checklist dismiss keys --slot " + slot + " --reason TEXT",
 		restoreflow.Account:  "people enable ACCOUNT",
 		restoreflow.Approval: "approvals show " + s.Approval,
 	}[s.Need]

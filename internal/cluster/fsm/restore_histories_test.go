@@ -1,0 +1,74 @@
+package fsm
+
+import "testing"
+
+func TestIncludes(t *testing.T) {
+	s := &State{Audit: []Entry{{Seq: 10, Hash: "a"}, {Seq: 11, Hash: "b"}}, Forced: []Forced{{Generation: "second"}, {Generation: "third"}}}
+	s.Cluster.Generation = "third"
+	for _, c := range []struct {
+		name, generation string
+		seq              uint64
+		hash             string
+		want             bool
+	}{
+		{"an entry of the log", "second", 10, "a", true},
+		{"another entry with that number", "third", 11, "c", false},
+		{"a later entry", "third", 12, "c", false},
+		{"an entry that has left the log", "second", 9, "c", true},
+		{"one of a generation that the cluster never had", "trial", 9, "c", false},
+	} {
+		if got := s.Includes(c.generation, c.seq, c.hash); got != c.want {
+			t.Errorf("%s: got %v", c.name, got)
+		}
+	}
+}
+
+func TestExpectKeys(t *testing.T) {
+	s := play(t, new(State), history()...)
+	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"},
+		Slots: map[string]LostSlot{"payments": {Label: "payments", Keys: map[string]LostKey{"lost-1": {Label: "root", Use: UseCA}}}}}
+	report := func(slot string, asOf uint64, fp string, k LostKey) LostKey {
+		t.Helper()
+		before := s
+		hash := s.Hash()
+		s = play(t, s, step{"node1", Actor{Kind: ByNode, Name: "node1"}, &ExpectKeys{Slot: slot, AsOf: asOf, Keys: []ExpectedKey{{fp, k}}}})
+		if before.Hash() != hash {
+			t.Error("the state before has changed")
+		}
+		return s.Backup.After.Slots[slot].Keys[fp]
+	}
+
+	if k := report("payments", 0, "lost-1", LostKey{Label: "other", GivenUp: true}); k.Label != "root" || k.Offered || k.GivenUp {
+		t.Errorf("another history has changed a key to %+v", k)
+	}
+	if k := report("payments", 0, "lost-2", LostKey{Label: "tls"}); !k.Offered {
+		t.Errorf("the key of another history is %+v", k)
+	}
+	if k := report("payments", 50, "lost-1", LostKey{Label: "root-2"}); k.Label != "root-2" || k.Use != UseCA {
+		t.Errorf("the renamed key is %+v, want its new label and its purpose", k)
+	}
+	if k := report("payments", 60, "lost-1", LostKey{GivenUp: true}); !k.GivenUp || !s.KeyRestored("payments", "lost-1") {
+		t.Errorf("the checklist still waits for the destroyed key %+v", k)
+	}
+	if k := report("payments", 55, "lost-1", LostKey{Label: "root-2"}); !k.GivenUp {
+		t.Errorf("an earlier backup has brought back %+v", k)
+	}
+	if k := report("newer", 60, "lost-3", LostKey{Label: "web"}); k.Offered || !s.Backup.After.Slots["newer"].Later {
+		t.Errorf("the key of a later slot is %+v", k)
+	}
+}
+
+func TestKeyThatALaterBackupHasGivenUpNeedsADecision(t *testing.T) {
+	s := play(t, new(State), history()...)
+	s.Keys = map[string]map[string]Inventory{"payments": {"node1": {Reported: epoch, Keys: map[string]Held{"lost-1": {Fingerprint: "lost-1"}}}}}
+	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"},
+		Slots: map[string]LostSlot{"payments": {Label: "payments", Keys: map[string]LostKey{"lost-1": {GivenUp: true}, "lost-2": {GivenUp: true}}}}}
+	if !s.KeyRevived("payments", "lost-1") || s.KeyRevived("payments", "lost-2") {
+		t.Fatal("only the key on the token is back")
+	}
+
+	s = play(t, s, step{"node1", anna, &DismissItem{Item: ItemKeys, Slot: "payments", Keys: []string{"lost-1"}, Reason: "needed after all"}})
+	if s.KeyRevived("payments", "lost-1") {
+		t.Error("the dismissal has decided nothing")
+	}
+}
