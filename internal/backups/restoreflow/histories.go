@@ -37,7 +37,7 @@ type survey struct {
 
 type asideEnd struct {
 	*file
-	why string // completes "Not used: FILE and the earlier files of its history."
+	why string // a sentence about its history
 }
 
 type unusableFile struct {
@@ -62,9 +62,9 @@ func (f *Flow) findEnds(ctx context.Context, list, all []*file) (found survey) {
 		case err != nil:
 			found.unusable = append(found.unusable, unusableFile{from, err})
 		case c.State.IsRehearsal():
-			found.aside = append(found.aside, asideEnd{from, "They are from a rehearsal."})
+			found.aside = append(found.aside, asideEnd{from, "It is from a rehearsal."})
 		case f.isAbandoned(ctx, inspected{from, c}, all):
-			found.aside = append(found.aside, asideEnd{from, "They are from an earlier restore that was not finished, and in which nothing else was changed."})
+			found.aside = append(found.aside, asideEnd{from, "It is from an earlier restore that was not finished, and in which nothing else was changed."})
 		default:
 			found.ends = append(found.ends, f.endOf(inspected{from, c}))
 		}
@@ -137,7 +137,7 @@ func hasOtherKeys(tokens map[string]fsm.Inventory, lost fsm.LostSlot) bool {
 func (v *survey) dropEmpty() {
 	for i := len(v.ends) - 1; i >= 0 && len(v.ends) > 1; i-- {
 		if h := v.describe(i); len(h.Keys) == 0 && h.Changed == 0 {
-			v.aside = append(v.aside, asideEnd{v.ends[i].file, "They have no key and no change that the others lack."})
+			v.aside = append(v.aside, asideEnd{v.ends[i].file, "It has no key and no change that the others lack."})
 			v.ends = slices.Delete(v.ends, i, i+1)
 		}
 	}
@@ -228,7 +228,7 @@ func lastCommonEntry(a, b *fsm.State) uint64 {
 // warnings names the files that a restore of base leaves out.
 func (v survey) warnings(base inspected) (list []string) {
 	for _, a := range v.aside {
-		list = append(list, fmt.Sprintf("Not used: %s and the earlier files of its history. %s", a.FileName(), a.why))
+		list = append(list, fmt.Sprintf("The restore does not continue the history that ends with %s. %s", a.FileName(), a.why))
 	}
 
 	strangers := 0

@@ -97,7 +97,7 @@ func TestWhichHistoryNeedsNoQuestion(t *testing.T) {
 
 			p := m.unlockedPlan()
 			checkText(t, "warnings", p.Warnings, c.warning)
-			if len(p.Histories) > 0 || p.Files[0].Name != want {
+			if len(p.Histories) > 0 || len(p.Files) != 1 || p.Files[0].Name != want {
 				t.Errorf("got %+v, want %s", p, want)
 			}
 		})

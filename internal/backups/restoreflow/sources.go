@@ -112,10 +112,17 @@ func (f *file) effort(s *fsm.State) int {
 	return 1
 }
 
-// candidates returns the files of a cluster, the best first.
+// candidates returns the files of a cluster, the best first. Those of its own history come before those of others.
 func candidates(list []*file, s *fsm.State) []*file {
+	distance := func(f *file) int {
+		if f.isIn(s) {
+			return 0
+		}
+		return 1
+	}
+
 	list = ofCluster(list, s.Cluster.ID)
-	slices.SortStableFunc(list, func(a, b *file) int { return a.effort(s) - b.effort(s) })
+	slices.SortStableFunc(list, func(a, b *file) int { return cmp.Or(a.effort(s)-b.effort(s), distance(a)-distance(b)) })
 	return list
 }
 
