@@ -145,12 +145,24 @@ func restorePages(text string) (list []base.Page) {
 		Warnings: texts,
 		Missing:  1,
 		Slots:    []restoreflow.SlotPlan{{Slot: text, Needs: texts, Gaps: texts}},
+		History:  text,
 	}
+
+	changes := []restoreflow.Change{{Time: v.Created, By: "account/" + text, Act: "key.create", Object: text}}
+	histories := []restoreflow.History{
+		{ID: text, File: files[0], Nodes: texts, Keys: texts, Changed: 3, Changes: changes},
+		{ID: "93ca9e47", File: files[0], Nodes: texts},
+	}
+	chosen := *plan
+	chosen.Histories = histories
+
 	list = flowPages(text)
 	for _, one := range []backuppages.RestoreView{
 		{},
 		{Files: files},
 		{ClusterView: v, Files: files, Plan: plan},
+		{Files: files, Plan: &restoreflow.Plan{Histories: histories}},
+		{ClusterView: v, Files: files, Plan: &chosen},
 		{ClusterView: same, Files: files, Plan: plan},
 		{ClusterView: obstacle, Files: files, Plan: plan},
 	} {
