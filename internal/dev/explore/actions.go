@@ -46,7 +46,7 @@ var actions []action
 func init() {
 	actions = slices.Concat(keyActions, programActions, clientActions, replicaActions, grantActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
-		custodianActions, cardActions, escrowActions, returnActions(), wholeActions())
+		custodianActions, cardActions, escrowActions, trialActions, returnActions(), restoreActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {
@@ -83,7 +83,7 @@ func (w *world) do(s step) error {
 	}
 	w.note("# %s", s)
 	err := w.together(actionNamed(s.action), targets)
-	if err != nil && !refused(err) {
+	if w.ended || (err != nil && !refused(err)) {
 		return err
 	}
 	return cmp.Or(w.check(targets[0]), err)
@@ -178,7 +178,7 @@ func newChooser(seed uint64) *chooser {
 	return c
 }
 
-// aboutAccess reports whether seeds that end in 8 or 9 favor an action. Faults of access need several such steps, and few others.
+// aboutAccess reports whether seeds that end in 9 favor an action. Faults of access need several such steps, and few others.
 func aboutAccess(a action) bool {
 	others := []string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen", "set-role", "create-token"}
 	return slices.Contains(others, a.name) ||
@@ -212,4 +212,13 @@ func (c *chooser) next(w *world, number int) step {
 	}
 
 	return chosen
+}
+
+// ending returns the restore with which a history ends. Two in three compare protections, if the program can take part in that.
+func (c *chooser) ending(w *world, number int) step {
+	compared := w.candidates(*actionNamed(comparedRestore), number)
+	if len(compared) == 0 || c.random.IntN(3) == 0 {
+		return step{action: "restore-cluster", fresh: number}
+	}
+	return compared[c.random.IntN(len(compared))]
 }

@@ -109,8 +109,10 @@ func (w *world) onKey(t target, act, command string, flags ...string) error {
 	return err
 }
 
-func (w *world) createKey(t target) error {
-	k := newKey(t, plain)
+func (w *world) createKey(t target) error { return w.createKeyAs(t, newKey(t, plain)) }
+
+// createKeyAs creates a key with the names of k.
+func (w *world) createKeyAs(t target, k *key) error {
 	args := []string{"keys", "create", t.slot, "--label", k.label, "--id", k.id}
 	k.use = "ca"
 	switch t.how {

@@ -41,7 +41,7 @@ func copyDisk(from, to string, parts []string) error {
 // later entry, its node would rightly stop after a rollback: rollBackMajority explores that.
 func (w *world) takeSnapshots(target) (err error) {
 	w.note("Each machine gets a snapshot.")
-	w.snapshot = &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, map[*machine]string{}, w.working(), false}
+	w.snapshot = w.describe()
 	for _, m := range w.members {
 		if err := m.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 			return err
@@ -50,10 +50,6 @@ func (w *world) takeSnapshots(target) (err error) {
 	}
 
 	for _, m := range w.members {
-		w.snapshot.peers[m] = m.peer
-		for slot, s := range m.seats {
-			w.snapshot.seats[place{m.name, slot}] = *s
-		}
 		save := func() error { return copyDisk(m.dir, m.path("snapshot"), disk) } // its HSM worker may still be deleting a file
 		if err := w.eventually(save); err != nil {
 			return err
@@ -61,6 +57,18 @@ func (w *world) takeSnapshots(target) (err error) {
 	}
 
 	return nil
+}
+
+// describe returns what the machines and the record are now. It copies no files.
+func (w *world) describe() *snapshot {
+	now := &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, map[*machine]string{}, w.working(), false}
+	for _, m := range w.members {
+		now.peers[m] = m.peer
+		for slot, s := range m.seats {
+			now.seats[place{m.name, slot}] = *s
+		}
+	}
+	return now
 }
 
 // working returns the credentials that have not ended.
@@ -84,8 +92,9 @@ func (w *world) canRollBack(machines ...*machine) bool {
 }
 
 // onlyKeysChanged reports whether the cluster can return to the snapshot without a change that somebody has to repeat.
-func (w *world) onlyKeysChanged() bool {
-	was := w.snapshot
+func (w *world) onlyKeysChanged() bool { return w.onlyKeysChangedSince(w.snapshot) }
+
+func (w *world) onlyKeysChangedSince(was *snapshot) bool {
 	return maps.Equal(was.slots, w.slots) && maps.Equal(was.people, w.people) && maps.Equal(was.policies, w.policies) && was.code == w.code &&
 		was.card == w.card && was.lockedOut == w.lockedOut &&
 		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working()) && !was.listsChanged
@@ -277,6 +286,9 @@ func (w *world) rollBackMajority(t target) error {
 // rollBackAll returns all machines to the snapshot. A later backup must reveal that.
 func (w *world) rollBackAll(t target) error {
 	if err := cmp.Or(w.appendEntry(t.m), w.backUp(t.m)); err != nil {
+		return err
+	}
+	if err := w.strandLaterKeys(w.snapshot.record); err != nil {
 		return err
 	}
 	if err := w.restoreSnapshots(w.members...); err != nil {

@@ -3,6 +3,7 @@ package explore
 import (
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -89,6 +90,21 @@ func TestStepsAreText(t *testing.T) {
 	for _, wrong := range []string{"dance", "mend key=one", "mend color=red"} {
 		if _, err := parseHistory(wrong); err == nil {
 			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}
+
+// The histories in testdata/restores run only in make explore, so nothing else would notice that one names an unknown action.
+func TestRestoreHistoriesAreValid(t *testing.T) {
+	paths, _ := filepath.Glob("testdata/restores/*.history")
+	if len(paths) == 0 {
+		t.Fatal("there are none")
+	}
+
+	for _, path := range paths {
+		steps, err := readHistory(path)
+		if err != nil || len(steps) == 0 {
+			t.Errorf("%s has %d steps: %v", path, len(steps), err)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 		}
 		f := e.findings[o.violation.kind]
 		f.seeds = append(f.seeds, seed)
-	case slices.Contains(o.done, "restore-cluster"):
+	case slices.Contains(o.done, "restore-cluster") || slices.Contains(o.done, comparedRestore):
 		e.restored++
 	}
 

@@ -49,11 +49,12 @@ func readHistory(path string) ([]step, error) {
 }
 
 // TestFixedHistories requires that each step in testdata is carried out, and that all promises hold.
-func TestFixedHistories(t *testing.T) {
-	c := given(t)
-	paths, _ := filepath.Glob("testdata/*.history")
+func TestFixedHistories(t *testing.T) { replayAll(t, given(t), "testdata") }
+
+func replayAll(t *testing.T, c conditions, dir string) {
+	paths, _ := filepath.Glob(filepath.Join(dir, "*.history"))
 	if len(paths) == 0 {
-		t.Fatal("testdata has no histories")
+		t.Fatalf("%s has no histories", dir)
 	}
 
 	for _, path := range paths {
@@ -80,7 +81,13 @@ func TestFixedHistories(t *testing.T) {
 // TestExplore is make explore.
 func TestExplore(t *testing.T) {
 	c := given(t)
-	if os.Getenv("KEYFERRY_HISTORY") != "" {
+	history := os.Getenv("KEYFERRY_HISTORY")
+	if info, err := os.Stat(history); err == nil && info.IsDir() {
+		replayAll(t, c, history)
+		return
+	}
+
+	if history != "" {
 		o := replay(c, keeping(), setting(t, "HISTORY", "", readHistory))
 		t.Logf("skipped: %v\nrefused: %q\n%s", o.skipped, o.refusals, o)
 		if o.violation != nil || o.err != nil {

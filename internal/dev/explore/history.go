@@ -31,7 +31,7 @@ func play(c conditions, keep bool, next func(*world) (step, bool)) (o outcome) {
 	}
 
 	w.transcript = nil
-	for err == nil {
+	for err == nil && !w.ended {
 		s, more := next(w)
 		if !more {
 			break
@@ -75,7 +75,7 @@ func playRandom(c conditions, keep bool, seed uint64, length int) outcome {
 		}
 		number++
 		if number >= length {
-			return step{action: "restore-cluster", fresh: length + int(seed%1000)}, number == length
+			return chooser.ending(w, length+int(seed%1000)), number == length
 		}
 		return chooser.next(w, number), true
 	})

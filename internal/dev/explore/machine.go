@@ -27,6 +27,7 @@ type machine struct {
 	name, dir string
 	peer      string // its address
 	console   string // its URL
+	ahead     bool   // its clock is wrong from its next start
 	*process
 
 	seats    map[string]*seat // by slot
@@ -165,9 +166,17 @@ func (w *world) freeAddress() (address string, err error) {
 }
 
 // start starts the daemon of a machine, and waits until it answers. Its manual slots are closed then.
-func (w *world) start(m *machine) (err error) {
+func (w *world) start(m *machine) error {
+	daemon, err := w.daemonOf(m)
+	if err != nil {
+		return err
+	}
+
+	if m.ahead {
+		w.note("%s: the clock is %s ahead", m.name, clockError)
+	}
 	w.note("%s$ systemctl start keyferry", m.name)
-	if m.process, err = startProcess(m.path("keyferry.log"), w.program.path, "serve", "--config", m.path("keyferry.toml")); err != nil {
+	if m.process, err = startProcess(m.path("keyferry.log"), daemon, "serve", "--config", m.path("keyferry.toml")); err != nil {
 		return err
 	}
 	for _, s := range m.seats {

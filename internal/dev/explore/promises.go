@@ -328,6 +328,9 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	if w.find(func(k *key) bool { return w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].givenUp }) != nil {
 		excused = append(slices.Clone(excused), "revocation_uncovered")
 	}
+	if w.forked { // the destination has files of another cluster with the same ID
+		excused = append(slices.Clone(excused), "foreign_backup")
+	}
 	if w.hasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}

@@ -111,6 +111,7 @@ type key struct {
 	sealed      bool // its slot has made it non-extractable
 	sealAsked   bool // its client has asked for a non-extractable key, and is waiting for the sealing
 	waived      bool // a person has accepted it while it had no backup
+	waits       bool // a restore keeps it for a token that is guarded as well as those that had it
 	escrowed    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them
 

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,36 +13,148 @@ import (
 	"strings"
 )
 
+// comparedRestore is the action that restores from all stored files after a night's backups, and compares protections. Its variant late
+// begins with an early copy, and ends the history, because the record cannot follow a state that is older than the keys.
+const (
+	comparedRestore = "restore-and-compare"
+	late            = "late"
+)
+
+func restoreActions() []action {
+	return []action{
+		{name: comparedRestore, weight: 1, takes: aNumber, run: (*world).restoreCluster,
+			hows: []string{"calm", "calm", late, late, late, late, "crash-state", "crash-tokens", "crash-objects", "crash-steps"},
+			when: func(w *world, t target) bool { return w.program.guides && (t.how != late || w.mayBeginWithCopy()) }},
+	}
+}
+
+// A disaster is the loss of all nodes, and the restore that follows.
+type disaster struct {
+	how    string   // the variant of comparedRestore; empty for the action restore-cluster
+	choice int      // selects the name of the new machine, and the files and the crash of restore-cluster
+	files  []string // those that Keyferry has named
+	source string   // the directory that the restore gets
+
+	targets []keyTarget
+	closed  []string // the slots that people had closed, until the restore has closed them again
+	offered []*key   // those that only another history in source has
+
+	m       *machine
+	plan    restorePlan
+	input   string   // of the command
+	args    []string // likewise
+	crashed []string // the moments at which the daemon was killed
+}
+
 // restoreCluster loses all nodes while backups are good, and restores the cluster on a new machine by Keyferry's instructions alone.
 func (w *world) restoreCluster(t target) error {
+	d := &disaster{how: t.how, choice: t.fresh}
+	if err := w.prepareDisaster(d); err != nil {
+		return err
+	}
+	if err := w.loseCluster(d); err != nil {
+		return err
+	}
+
+	restore := w.restoreGuided
+	if !w.program.guides {
+		restore = w.restoreByHand
+	}
+
+	if err := restore(d); refused(err) {
+		return w.broken(restoreFails, "%v", err)
+	} else if err != nil {
+		return err
+	}
+
+	if d.how == late {
+		w.ended = true
+		return nil
+	}
+
+	if err := w.endRestore(d); refused(err) {
+		return fmt.Errorf("the checklist cannot be finished: %v", err)
+	} else if err != nil {
+		return err
+	}
+	return w.moveReplacedCards("replaced", "tokens")
+}
+
+// endRestore works through the checklist. A restore that compares protections also checks what is due at its end.
+func (w *world) endRestore(d *disaster) error {
+	if d.how == "" {
+		return w.finishRestore(d.m)
+	}
+
+	if err := w.addSecondNode(d); err != nil {
+		return err
+	}
+	if err := w.finishRestore(d.m); err != nil {
+		return err
+	}
+	return w.checkEnd(d)
+}
+
+// prepareDisaster makes the backups good, and notes what the restore has to bring back.
+func (w *world) prepareDisaster(d *disaster) (err error) {
+	if d.how != "" || w.forked || w.wentBack { // see realHistory
+		if err := cmp.Or(w.backUpNightly(w.running()...), w.settle()); err != nil {
+			return err
+		}
+	}
 	if err := w.makeGood(); err != nil {
 		return err
 	}
+	if d.how == late && !w.mayBeginWithCopy() { // mending has changed the cluster
+		d.how = "calm"
+	}
 
-	files, err := w.secureFiles()
-	if err != nil {
+	if w.spare != nil { // dates have whole seconds, so only the second backup is certain to be the newest of all
+		if err := w.backUpNightly(w.spare, w.spare); err != nil {
+			return err
+		}
+	}
+
+	if d.files, err = w.secureFiles(); err != nil {
 		return err
 	}
 
-	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(files, " "))
+	d.source = filepath.Dir(d.files[0])
+	if d.how != "" || d.choice%2 == 0 {
+		d.source = w.nas
+		d.offered = w.offeredKeys()
+	}
+	if !w.program.guides {
+		return nil
+	}
+	return w.recordTargets(d)
+}
+
+// loseCluster replaces all machines with a new one.
+func (w *world) loseCluster(d *disaster) (err error) {
+	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(d.files, " "))
 	w.stopAgents()
+	w.discardSpare()
 	w.lose(w.members...)
 	clear(w.left)
 	if err := w.moveReplacedCards("tokens", "replaced"); err != nil {
 		return err
 	}
 
-	m, err := w.newMachine(nodeNames[t.fresh%len(nodeNames)])
-	if err != nil {
+	if d.m, err = w.newMachine(nodeNames[d.choice%len(nodeNames)]); err != nil {
 		return err
 	}
 
-	w.members = []*machine{m}
-	w.owner = m
+	w.members = []*machine{d.m}
+	w.owner = d.m
 	w.mark = auditEntry{}
 	w.changes = nil
+	w.stranded = nil
+	w.forked = true
+	w.restored = true
 	for _, k := range w.keys {
 		k.request = ""
+		k.waits = false
 	}
 
 	for name := range w.clients {
@@ -50,21 +163,7 @@ func (w *world) restoreCluster(t target) error {
 
 	w.suspend()
 	w.doubtLists()
-	restore := w.restoreGuided
-	if !w.program.guides() {
-		restore = w.restoreByHand
-	}
-
-	if err := restore(m, files, t.fresh); refused(err) {
-		return w.broken(restoreFails, "%v", err)
-	} else if err != nil {
-		return err
-	}
-
-	if err := w.finishRestore(m); err != nil {
-		return fmt.Errorf("the checklist cannot be finished: %v", err)
-	}
-	return w.moveReplacedCards("replaced", "tokens")
+	return nil
 }
 
 // makeGood does as little as is needed for the verdict "good", because the promise is hardest to keep while something else is wrong.
@@ -127,12 +226,7 @@ type task struct{ Name, Slot, Fingerprint, Need, Text string }
 
 // tasks returns what an item of the checklist has left to do.
 func (m *machine) tasks(item string) ([]task, error) {
-	var list struct {
-		Items []struct {
-			Name string
-			Left []task
-		}
-	}
+	var list restoreChecklist
 	err := m.get("/backups/checklist", &list)
 	for _, i := range list.Items {
 		if i.Name == item {
@@ -154,7 +248,9 @@ func (w *world) asRestorers(names []string, args ...string) (input string, _ []s
 }
 
 // restoreByHand restores the cluster with the commands of earlier releases, and takes the files in a random order.
-func (w *world) restoreByHand(m *machine, files []string, seed int) error {
+func (w *world) restoreByHand(d *disaster) error {
+	m := d.m
+	files := d.files
 	file := files[0]
 	out, err := w.typed(m, w.code, "backup", "restore", file, "--dry-run", "-o", "json")
 	var preview struct{ Restorers struct{ Needed []string } }
@@ -185,7 +281,7 @@ func (w *world) restoreByHand(m *machine, files []string, seed int) error {
 		}
 	}
 
-	rand.New(rand.NewPCG(uint64(seed), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+	rand.New(rand.NewPCG(uint64(d.choice), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
 	return w.restoreKeys(m, files)
 }
 
@@ -295,6 +391,7 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 		// These keys need not come back: one that has ended, one that was never extractable, one that a person has accepted without a
 		// backup, and one whose names another key has too.
 		case !k.expected() || k.kind == fixed || (k.waived && !back) || w.twin(k) != nil:
+		case !back && k.waits:
 		case !back:
 			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
 		case k.sealed: // its last backup lacks later changes
@@ -340,7 +437,7 @@ func (w *world) finishRestore(m *machine) error {
 		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
 	}
 
-	for _, item := range []string{"accounts", "keys", "nodes", "owner", "protection", "destinations", "recipients", "crls"} {
+	for _, item := range []string{"accounts", "keys", "nodes", "owner", "protection", "destinations", "recipients", "crls", "access"} {
 		tasks, err := m.tasks(item)
 		if err != nil {
 			return err

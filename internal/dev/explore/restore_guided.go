@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,49 +17,117 @@ type restoreStep struct {
 	Outdated                            bool
 }
 
-// restoreGuided restores the cluster with one command, which it repeats after doing what that asks for. By the number choice, the command
-// gets all stored files or only those that Keyferry has named, and the daemon is killed in between or not.
-func (w *world) restoreGuided(m *machine, files []string, choice int) error {
-	dir := filepath.Dir(files[0])
-	if choice%2 == 0 {
-		dir = w.nas
-	}
-
-	out, err := w.typed(m, w.code, "cluster", "restore", dir, "--dry-run", "-o", "json")
-	var preview struct {
-		Plan struct {
-			Cluster struct{ Restorers struct{ Needed []string } }
+// restoreGuided restores the cluster with one command, which it repeats after doing what that asks for.
+func (w *world) restoreGuided(d *disaster) error {
+	first := d.source
+	if d.how == late {
+		first = w.early.path
+		if err := w.setFilesAside(d); err != nil {
+			return err
 		}
 	}
-	if err := cmp.Or(err, json.Unmarshal([]byte(out), &preview)); err != nil {
+
+	if err := w.restoreState(d, first); err != nil {
 		return err
 	}
 
-	input, args := w.asRestorers(preview.Plan.Cluster.Restorers.Needed, "cluster", "restore", dir, "--yes", "-o", "json")
-	steps, err := w.restoreSteps(m, input, args...)
-	if err == nil && choice%4 < 2 {
-		w.note("%s: the daemon is killed", m.name)
-		m.kill()
-		err = w.start(m)
+	steps, err := w.restoreSlots(d)
+	if err == nil && d.how == late {
+		d.args = append(d.args, d.source)
+		steps, err = w.restoreSlots(d)
 	}
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(w.checkRestoredState(m), os.WriteFile(m.path("slot-code"), []byte(slotCode), 0o600)); err != nil {
+
+	for _, s := range steps {
+		if s.State != "done" && s.Action != "import" { // checkRestored decides which keys may be missing
+			return w.broken(restoreFails, "it stops at %+v", s)
+		}
+		if err := w.admit(d.m, s.Slot); err != nil { // only the explorer's own access is left to do
+			return err
+		}
+	}
+
+	if _, err := w.typed(d.m, "", "cluster", "restore", "--stop"); err != nil {
+		return err
+	}
+	return w.eventually(func() error { return w.checkResult(d, steps) })
+}
+
+// checkResult compares the keys with those of the lost cluster. steps go into the report.
+func (w *world) checkResult(d *disaster, steps []restoreStep) error {
+	if err := cmp.Or(w.reopen(d), w.excuseWaitingKeys(d)); err != nil {
+		return err
+	}
+	if err := cmp.Or(w.checkRestored(d.m, []string{fmt.Sprintf("%+v", steps)}), w.checkOffered(d)); err != nil || d.how == "" {
+		return err
+	}
+	return w.checkTargets(d)
+}
+
+// setFilesAside keeps the stored files for later. The keys that the early copy has will come back as they were then.
+func (w *world) setFilesAside(d *disaster) error {
+	d.source = filepath.Join(w.dir, "late")
+	if err := os.CopyFS(d.source, os.DirFS(w.nas)); err != nil {
 		return err
 	}
 
-	for _, s := range steps {
-		args = append(args, "--code-file", s.Slot+"="+m.path("slot-code"))
-		m.seats[s.Slot] = &seat{code: slotCode}
+	for _, k := range w.keys {
+		if was := w.early.key(k.number); was != nil {
+			k.unsure = true
+			k.ordered = k.ordered && was.ordered
+		}
+	}
+	d.targets = slices.DeleteFunc(d.targets, func(t keyTarget) bool { return w.early.key(t.number) != nil })
+	return nil
+}
+
+// restoreState runs the command for the first time, without codes for the slots.
+func (w *world) restoreState(d *disaster, source string) (err error) {
+	if d.plan, err = w.planRestore(d.m, source); err != nil {
+		return err
 	}
 
+	d.input, d.args = d.plan.command(w)
+	steps, err := w.continueRestore(d)
+	if err == nil && d.how == "" && d.choice%4 < 2 {
+		w.note("%s: the daemon is killed", d.m.name)
+		d.m.kill()
+		err = w.start(d.m)
+	}
+	if err != nil {
+		return err
+	}
+
+	var slots []string
+	for _, s := range steps {
+		slots = append(slots, s.Slot)
+		d.m.seats[s.Slot] = &seat{code: slotCode}
+	}
+
+	codes, err := d.m.codeFlags(slots...)
+	d.args = append(d.args, codes...)
+	return cmp.Or(err, w.checkRestoredState(d.m))
+}
+
+// codeFlags returns the flags that give a restore the codes of slots.
+func (m *machine) codeFlags(slots ...string) (flags []string, err error) {
+	for _, slot := range slots {
+		flags = append(flags, "--code-file", slot+"="+m.path("slot-code"))
+	}
+	return flags, os.WriteFile(m.path("slot-code"), []byte(slotCode), 0o600)
+}
+
+// restoreSlots repeats the command until it asks for nothing more that people can give.
+func (w *world) restoreSlots(d *disaster) (steps []restoreStep, err error) {
+	m := d.m
 	for round, helped := 0, true; helped; round++ {
-		if steps, err = w.restoreSteps(m, input, args...); err != nil {
-			return err
+		if steps, err = w.continueRestore(d); err != nil {
+			return nil, err
 		}
 		if round > 12 {
-			return w.broken(restoreFails, "it keeps asking: %+v", steps)
+			return nil, w.broken(restoreFails, "it keeps asking: %+v", steps)
 		}
 
 		helped = false
@@ -68,38 +135,27 @@ func (w *world) restoreGuided(m *machine, files []string, choice int) error {
 			switch named := filepath.Join(w.nas, backupName.FindString(strings.Join(s.Problems, " "))); {
 			case s.Approval != "":
 				_, err = w.approve(m, s.Approval)
+			case s.Need == "code": // after a crash, a token can need it twice, and the command gives it once
 			case s.Action == "share":
 				err = w.contribute(s.Slot, "shared", m)
 			case s.Action == "admit":
 				_, err = w.change(m, "", "", "slots", "admit", s.Slot, m.name)
-			case slices.Contains(w.storedFiles(), filepath.Base(named)) && !slices.Contains(args, named):
-				args = append(args, named)
-			case s.Outdated && !slices.Contains(args, "--outdated"): // checkRestored accepts the result only for a sealed key
-				args = append(args, "--outdated")
+			case slices.Contains(w.storedFiles(), filepath.Base(named)) && !slices.Contains(d.args, named):
+				d.args = append(d.args, named)
+			case s.Outdated && !slices.Contains(d.args, "--outdated"): // checkRestored accepts the result only for a sealed key
+				d.args = append(d.args, "--outdated")
 			default:
 				continue
 			}
 
 			helped = true
 			if err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
 
-	for _, s := range steps {
-		if s.State != "done" && s.Action != "import" { // checkRestored decides which keys may be missing
-			return w.broken(restoreFails, "it stops at %+v", s)
-		}
-		if err := w.admit(m, s.Slot); err != nil { // only the explorer's own access is left to do
-			return err
-		}
-	}
-
-	if _, err := w.typed(m, "", "cluster", "restore", "--stop"); err != nil {
-		return err
-	}
-	return w.eventually(func() error { return w.checkRestored(m, []string{fmt.Sprintf("%+v", steps)}) })
+	return steps, nil
 }
 
 // restoreSteps runs the command, which may stop for people.
@@ -114,9 +170,4 @@ func (w *world) restoreSteps(m *machine, input string, args ...string) ([]restor
 		return nil, cmp.Or(err, failed)
 	}
 	return progress.Steps, nil
-}
-
-// guides reports whether the program has "keyferry cluster restore".
-func (p program) guides() bool {
-	return exec.Command(p.path, "cluster", "restore", "--stop", "--help").Run() == nil
 }

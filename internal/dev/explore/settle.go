@@ -155,6 +155,9 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 		if s != nil && !s.failed && (here.State == "failed" || (here.Mode == "generated" && here.State != "active")) {
 			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
 		}
+		if s != nil && w.restored && here.ClosedBy != "" { // a restore closes it again when its checklist is finished
+			s.closed = true
+		}
 		if s == nil || s.closed == (here.State == "active") {
 			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
 		}
@@ -221,7 +224,7 @@ func (w *world) checkCopies(v *view) error {
 
 // sealDue reports whether a key has all that its slot waits for to make it non-extractable.
 func (w *world) sealDue(v *view, k *key) bool {
-	return (w.slots[k.slot].seals || k.sealAsked) && k.kind == plain && len(w.members) > 1 &&
+	return (w.slots[k.slot].seals || k.sealAsked) && (k.kind == plain || k.kind == symmetric) && len(w.members) > 1 &&
 		(v.backup(k).Status == "backed-up" || v.backup(k).Cause == "pending") &&
 		!v.reports("restore_unfinished") && !slices.ContainsFunc(w.members, func(m *machine) bool { return !w.current(m, k) })
 }

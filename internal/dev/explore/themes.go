@@ -35,6 +35,10 @@ var themes = [][]string{
 		"create-master", "escrow-key", "destroy-key program-delete-everywhere", "remove-escrow remove-master remove-key remove-slot recover-key",
 		"recover-key", "create-key",
 	},
+	{ // what makes a restore hard
+		"trial-restore rehearse take-snapshots keep-copy back-up-ahead", "seal-slot appoint-custodians client-create-sealed set-sync create-key",
+		"share-slot create-key", "create-key", "await-backups", "roll-back-all destroy-key reuse-label revoke-client", "close-slot-everywhere reuse-label",
+	},
 }
 
 // themed returns a step of the next phase that has a possible one.

@@ -51,12 +51,14 @@ type slotList struct {
 type ownToken struct {
 	Label, Mode, Serial, State, Reason string
 	Waits, Kept                        bool
-	Custodians                         bool `json:"waits_for_custodians"`
+	Custodians                         bool   `json:"waits_for_custodians"`
+	ClosedBy                           string `json:"closed_by"`
 }
 
 type listedSeat struct {
 	State, Receiver, Mode string
 	Kept                  bool
+	ClosedBy              string `json:"closed_by"`
 }
 
 type listedSlot struct {

@@ -46,6 +46,10 @@ type program struct {
 	spares  bool // its key domains have spare codes
 	presets bool // it proposes the settings of a slot
 	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
+
+	guides    bool // it has "keyferry cluster restore"
+	rehearses bool // that can be a rehearsal
+	clock     bool // a copy of it can have a wrong clock
 }
 
 func loadProgram(path string) (program, error) {
@@ -57,7 +61,8 @@ func loadProgram(path string) (program, error) {
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
 	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
 		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare"), knows("slots", "create", "--for=servers"),
-		knows("keys", "crl", "revoke", "--sign")}, nil
+		knows("keys", "crl", "revoke", "--sign"), knows("cluster", "restore", "--stop"), knows("cluster", "restore", "--rehearsal"),
+		hasClockConstant(path)}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
@@ -91,6 +96,13 @@ type world struct {
 	codes    []string          // all recovery codes, the newest first
 	spares   map[string]string // all spare codes, by check value
 	cards    []string          // all cards for backups, the newest first
+
+	spare    *machine      // has restored the cluster as a trial, and is still running
+	early    *earlyCopy    // the latest one
+	stranded []strandedKey // since the last restore
+	forked   bool          // a restore, or a trial of one, has begun another history in the destination
+	restored bool          // the cluster was restored
+	ended    bool          // no step can follow
 
 	left    map[string]*machine // by name, the machines that were removed or lost, and can come back
 	emptied map[string]bool     // the slots that have been without tokens
@@ -200,6 +212,7 @@ func (w *world) deliverCodes(m *machine) error {
 // close ends all processes, and deletes the files unless they are to be kept.
 func (w *world) close(keep bool) {
 	w.stopAgents()
+	w.discardSpare()
 	for _, m := range w.members {
 		m.kill()
 	}
