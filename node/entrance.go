@@ -67,7 +67,8 @@ const (
 
 func newEntrance(n *Node) *Entrance {
 	e := &Entrance{n: n}
-	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain, MayEnter: e.open, HasHSM: n.hasHSM})
+	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain,
+		MayEnter: e.open, HasHSM: n.hasHSM, CheckSpare: n.checkSpareHSMs})
 	e.flow = restoreflow.New(restoreflow.Node{Name: n.cfg.Name, Dir: n.cfg.Dir, Upload: e.backup, MayEnter: e.open, HasHSM: n.hasHSM,
 		Modules: n.modulesUp, Module: n.module})
 	e.ctx, e.stop = context.WithCancel(context.Background())
@@ -230,11 +231,16 @@ func (e *Entrance) found(name, account, password string, found func(context.Cont
 // Join begins to join the cluster of the node at an address. The fingerprint was compared by a person. Where the
 // owner key is elsewhere, the node brings what that has certified.
 func (e *Entrance) Join(address, fingerprint, code string, c *Certified) error {
-	if _, err := fsm.NormalizeCode(code); err != nil {
+	return e.JoinInvited(Invitation{Address: address, Fingerprint: fingerprint, Code: code}, c)
+}
+
+// JoinInvited is Join, also for a rehearsal: see Node.JoinInvited.
+func (e *Entrance) JoinInvited(i Invitation, c *Certified) error {
+	if _, err := fsm.NormalizeCode(i.Code); err != nil {
 		return acts.Refusing(err)
 	}
 	return e.begin(Entry{}, func(ctx context.Context) error {
-		m, err := e.n.join(ctx, address, fingerprint, code, c)
+		m, err := e.n.JoinInvited(ctx, i, c)
 		if err != nil {
 			return err
 		}
@@ -251,9 +257,19 @@ func (n *Node) RestoreFlow() *restoreflow.Flow { return n.entrance.flow }
 
 // Restore begins to restore the backup that was unlocked. What people have entered is checked before.
 func (e *Entrance) Restore(ctx context.Context, who []restore.Credentials) error {
+	return e.restore(ctx, who, e.n.Restore)
+}
+
+// Rehearse is Restore for a rehearsal.
+func (e *Entrance) Rehearse(ctx context.Context, who []restore.Credentials) error {
+	return e.restore(ctx, who, e.n.Rehearse)
+}
+
+func (e *Entrance) restore(ctx context.Context, who []restore.Credentials,
+	do func(context.Context, fsm.Actor, []byte, []restore.Credentials) error) error {
 	return e.backup.Begin(ctx, who, func(code []byte) error {
 		return e.begin(Entry{Restoring: true, Account: who[0].Name}, func(ctx context.Context) error {
-			return e.n.Restore(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}, code, who)
+			return do(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}, code, who)
 		})
 	})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/internal/sys/errs"
@@ -51,6 +52,8 @@ type identityRecord struct {
 	Generation  string      // of the cluster, when the node joined
 
 	Restoring *pendingRestore `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
+
+	Rehearsal *rehearse.Real `json:",omitempty"` // the cluster only rehearses the restore of this one
 
 	Rejoining *rejoining `json:",omitempty"` // the node takes the state of the others when the daemon starts next
 
@@ -105,7 +108,11 @@ type Identity struct {
 var errAdminClosed = errs.Mark(errs.ErrUnavailable, "the admin token of this node is closed, so the node cannot sign: see HSMs")
 
 func (n *Node) saveIdentity(rec *identityRecord) error {
-	return n.store.Put(store.Identity, store.Single, rec)
+	if err := n.store.Put(store.Identity, store.Single, rec); err != nil {
+		return err
+	}
+	n.real.Store(rec.Rehearsal)
+	return nil
 }
 
 // software makes the keys that are not in the HSM: the post-quantum half of the sealing key and the

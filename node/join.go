@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -33,6 +34,8 @@ type joinRequest struct {
 	Time    time.Time `json:"time"`    // by the clock of the new node, as this is sent
 	// Identity is the certificate that an owner elsewhere has made; without it a node with the owner key makes one.
 	Identity []byte `json:"identity,omitempty"`
+
+	Rehearsal bool `json:"rehearsal,omitempty"` // it expects a rehearsal, and has checked that it can take part
 }
 
 // A joinAnswer lets it in.
@@ -47,15 +50,17 @@ type joinAnswer struct {
 // fingerprint is that node's TLS certificate's, compared by a person; the code is one that an
 // administrator of the cluster made. Join can be repeated with the same code after an interruption.
 func (n *Node) Join(ctx context.Context, address, fingerprint, code string) (*Member, error) {
-	return n.join(ctx, address, fingerprint, code, nil)
+	return n.JoinInvited(ctx, Invitation{Address: address, Fingerprint: fingerprint, Code: code}, nil)
 }
 
 // JoinUnder is Join with a certificate that an owner elsewhere has made.
 func (n *Node) JoinUnder(ctx context.Context, address, fingerprint, code string, c Certified) (*Member, error) {
-	return n.join(ctx, address, fingerprint, code, &c)
+	return n.JoinInvited(ctx, Invitation{Address: address, Fingerprint: fingerprint, Code: code}, &c)
 }
 
-func (n *Node) join(ctx context.Context, address, fingerprint, code string, c *Certified) (*Member, error) {
+// JoinInvited is Join or, if c is not nil, JoinUnder. It is refused unless i.Rehearsal says truly whether the cluster is a rehearsal.
+func (n *Node) JoinInvited(ctx context.Context, i Invitation, c *Certified) (*Member, error) {
+	address := i.Address
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return nil, err
@@ -64,15 +69,22 @@ func (n *Node) join(ctx context.Context, address, fingerprint, code string, c *C
 	if rec.HoldsOwner || rec.Elsewhere {
 		return nil, fmt.Errorf("node %s has already begun to create the cluster %q: only a new node can join", n.cfg.Name, rec.ClusterName)
 	}
-	if code, err = fsm.NormalizeCode(code); err != nil {
+	code, err := fsm.NormalizeCode(i.Code)
+	if err != nil {
 		return nil, err
 	}
-	client, err := cluster.JoinClient(address, fingerprint) // before anything is made here
+	client, err := cluster.JoinClient(address, i.Fingerprint) // before anything is made here
 	if err != nil {
 		return nil, err
 	}
 	if err := n.ping(ctx, client, address); err != nil {
 		return nil, err
+	}
+	var original *rehearse.Real
+	if i.Rehearsal {
+		if original, err = n.prepareRehearsal(ctx, client, address, code); err != nil {
+			return nil, err
+		}
 	}
 	admin, err := n.openAdmin(ctx, &rec)
 	if err != nil {
@@ -82,7 +94,7 @@ func (n *Node) join(ctx context.Context, address, fingerprint, code string, c *C
 	if err != nil {
 		return nil, err
 	}
-	q := joinRequest{Code: code, Node: n.self(rec, ""), Request: request, Time: n.cfg.Now().UTC()}
+	q := joinRequest{Code: code, Node: n.self(rec, ""), Request: request, Time: n.cfg.Now().UTC(), Rehearsal: i.Rehearsal}
 	if c != nil {
 		if err := n.under(ctx, admin, &rec, *c); err != nil {
 			return nil, acts.Refusing(err)
@@ -96,6 +108,7 @@ func (n *Node) join(ctx context.Context, address, fingerprint, code string, c *C
 	if c != nil && !bytes.Equal(answer.Cluster.Owner, c.Owner.Raw) {
 		return nil, fmt.Errorf("the cluster at %s has another owner than the given certificate", address)
 	}
+	rec.Rehearsal = original
 	if err := n.accept(&rec, answer, request); err != nil {
 		return nil, err
 	}
@@ -202,6 +215,9 @@ func joinFailure(address string, err error) error {
 // node's administrator compares. Where others have to approve it first, the invitation comes with the error
 // that says so: it is good once they have, and for all of life from then on.
 func (m *Member) Invite(ctx context.Context, actor fsm.Actor, node string, life time.Duration) (Invitation, error) {
+	if err := m.node.checkOwnAddress(ctx, m.node.real.Load()); err != nil {
+		return Invitation{}, err
+	}
 	code, hash := fsm.NewJoinCode()
 	cmd := &fsm.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
 	_, applied := m.Cluster.Apply(ctx, cmd, actor)
@@ -213,7 +229,7 @@ func (m *Member) Invite(ctx context.Context, actor fsm.Actor, node string, life 
 		err = applied
 	}
 	return Invitation{Code: code, Fingerprint: f, Address: m.node.cfg.PeerAddress, Node: node, Expires: m.State().Invites[hash].Expires, Seconds: cmd.Seconds,
-		Certified: !m.Identity.HoldsOwner() && m.Peers.ownerHolder() == ""}, err
+		Certified: !m.Identity.HoldsOwner() && m.Peers.ownerHolder() == "", Rehearsal: m.node.IsRehearsal()}, err
 }
 
 // Invitation is what the administrator of a new node needs.
@@ -226,11 +242,16 @@ type Invitation struct {
 	Seconds     int       `json:"seconds"`          // how long it is valid; counted from the approval, if it needs one
 	// Certified says that the new node brings its certificate: no node with the owner key answers.
 	Certified bool `json:"certified,omitempty"`
+	// Rehearsal says that the cluster is a rehearsal. The text to paste leaves it out, so that a person has to ask for that.
+	Rehearsal bool `json:"rehearsal,omitempty"`
 }
 
 // Command is what the administrator of the new node runs. Without an address, it is the command that asks for Text.
 func (i Invitation) Command() string {
 	c := "keyferry join"
+	if i.Rehearsal {
+		c += " --rehearsal"
+	}
 	if i.Address != "" {
 		c += " --address " + i.Address + " --fingerprint " + i.Fingerprint
 	}
@@ -257,6 +278,7 @@ func (dr *door) joins() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+joinPath, dr.tellTime)
 	mux.HandleFunc("GET "+standingPath, dr.m.standing.serve)
+	mux.HandleFunc("POST "+rehearsalPath, dr.tellReal)
 	mux.HandleFunc("POST "+revivePath, dr.m.renewal.serveRevival)
 	mux.HandleFunc("POST "+joinPath, func(w http.ResponseWriter, r *http.Request) {
 		var q joinRequest
@@ -291,6 +313,9 @@ func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
 	}
 	if _, known := dr.m.State().Invites[hash]; !known { // before a stranger makes this node look at signatures
 		return joinAnswer{}, dr.m.State().CheckInvite(hash, "", "", time.Now())
+	}
+	if err := dr.checkKind(q.Rehearsal); err != nil {
+		return joinAnswer{}, err
 	}
 	r, err := q.read()
 	if err != nil {

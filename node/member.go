@@ -107,6 +107,7 @@ type lifetime struct {
 
 // enter makes the node a member by its record. With bootstrap it begins the log of a new cluster.
 func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) error {
+	n.applyConfig() // a node that enters a rehearsal loses its recipients first
 	id, err := newIdentity(n, rec)
 	if err != nil {
 		return err
@@ -129,7 +130,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	if err := m.connect(rec, bootstrap); err != nil {
 		return err
 	}
-	if m.Syslog, err = audit.NewSyslog(m.host, n.cfg.Syslog); err != nil {
+	if m.Syslog, err = audit.NewSyslog(m.host, n.syslogConfig()); err != nil {
 		m.link.Close()
 		return fmt.Errorf("the queue for syslog: %w", err)
 	}
@@ -202,7 +203,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 func (m *Member) newHost() *acts.Host {
 	cfg := m.node.cfg
 	return acts.NewHost(acts.Host{Node: cfg.Name, Cluster: m.Cluster, Store: m.node.store, Log: m.log, Now: cfg.Now, Fault: cfg.Fault, Write: cfg.Write,
-		Removed: m.Removed, Member: m.StillMember, Go: m.tasks.Go})
+		Removed: m.Removed, Member: m.StillMember, Go: m.tasks.Go, Rehearses: m.node.IsRehearsal})
 }
 
 // connect opens the link and the replicated state.

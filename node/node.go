@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
@@ -135,6 +136,8 @@ type Node struct {
 	unsealing sync.Mutex // one try at a time
 	tries     guess.Record
 
+	real atomic.Pointer[rehearse.Real] // see IsRehearsal
+
 	behind  bool // see datadir.Report
 	resumed bool // it was a member before it started
 
@@ -193,6 +196,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
 	n.reloadable.cfg, n.behind = cfg, found.Behind
+	n.loadRehearsal()
 	n.outbound = outbound.Open(cfg.Name, cfg.Dir, cfg.Allowed)
 	n.entrance, n.registry = newEntrance(n), newRegistry(n)
 	for _, m := range cfg.Modules {

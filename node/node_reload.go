@@ -42,6 +42,7 @@ func (n *Node) applyConfig() {
 	cfg := n.reloadable.cfg
 	n.outbound.Allow(cfg.Allowed)
 	if r := n.Reporter(); r != nil {
+		r.Mute(n.IsRehearsal())
 		r.SetAdded(n.outbound.Recipients())
 	}
 	if m, err := n.Member(); err == nil {

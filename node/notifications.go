@@ -115,6 +115,10 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
 func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name string) (results []notify.TestResult, err error) {
+	if err := m.host.RefuseInRehearsal("notifies nobody"); err != nil {
+		return nil, err
+	}
+
 	reporter := m.node.Reporter()
 	recipients := reporter.Overview(ctx).Recipients
 	object := "notifications"

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -58,30 +59,49 @@ func (n *Node) restoredDir() string { return n.clusterDir() + ".restored" }
 // all other accounts stay closed until they are reopened.
 func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people []restore.Credentials) error {
 	return n.entrance.backup.Restore(ctx, code, people, func(c *restore.Contents, open []string) error {
-		rec, done, err := n.mayEnter()
-		if err != nil {
-			return err
-		}
-		defer done()
-
-		same, err := n.hasHSM(ctx, c.Secrets)
-		if err != nil {
-			return err
-		}
-
-		m := c.From.Manifest
-		r := fsm.Restoring{Generation: fsm.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
-		var left pendingRestore
-		if same {
-			left.Seats, err = n.resumeHSM(ctx, &rec, c)
-		} else {
-			err = n.newHSM(ctx, &rec, c, &r)
-		}
-		if err != nil {
-			return err
-		}
-		return n.commitRestore(ctx, actor, rec, left, c, r)
+		return n.restore(ctx, actor, c, fsm.Restoring{Open: open})
 	})
+}
+
+// Rehearse is Restore for a rehearsal, which runs beside the real cluster and has no effect outside its own machines.
+func (n *Node) Rehearse(ctx context.Context, actor fsm.Actor, code []byte, people []restore.Credentials) error {
+	return n.entrance.backup.Rehearse(ctx, code, people, func(c *restore.Contents, open []string) error {
+		return n.restore(ctx, actor, c, fsm.Restoring{Open: open, Rehearsal: true})
+	})
+}
+
+// restore prepares the HSM, completes r from the verified backup, and commits the restore.
+func (n *Node) restore(ctx context.Context, actor fsm.Actor, c *restore.Contents, r fsm.Restoring) error {
+	rec, done, err := n.mayEnter()
+	if err != nil {
+		return err
+	}
+	defer done()
+
+	same := false
+	if !r.Rehearsal { // a rehearsal never takes the identity of a real node
+		if same, err = n.hasHSM(ctx, c.Secrets); err != nil {
+			return err
+		}
+	}
+
+	m := c.From.Manifest
+	r.Generation = fsm.NewID()
+	r.Backup = m.ID
+	r.From = m.Node
+	r.Made = m.Created
+	r.Keys = c.Keys
+
+	var left pendingRestore
+	if same {
+		left.Seats, err = n.resumeHSM(ctx, &rec, c)
+	} else {
+		err = n.newHSM(ctx, &rec, c, &r)
+	}
+	if err != nil {
+		return err
+	}
+	return n.commitRestore(ctx, actor, rec, left, c, r)
 }
 
 // commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
@@ -107,6 +127,10 @@ func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityR
 		return fmt.Errorf("storing which backup key is genuine: %w", err)
 	}
 
+	rec.Rehearsal = nil
+	if r.Rehearsal {
+		rec.Rehearsal = rehearse.RealOf(s)
+	}
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
 	if err := n.software(&rec); err != nil { // saves it
 		return err

@@ -19,6 +19,7 @@ import (
 func slotsDeps(m *Member) slots.Around {
 	return slots.Around{
 		CatchUp: m.replica.CatchUp, Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m}, Domains: slotDomains{m},
+		CheckModule: m.checkModuleForSlot,
 		Wrapping: func(ctx context.Context, module, serial string) fsm.Wrapping {
 			w := m.Modules.Wrapping(ctx, module, serial)
 			w.Relay = m.Backups.Relay(w)
@@ -77,7 +78,7 @@ func backupsDeps(m *Member) backups.Around {
 func restoreDeps(m *Member) restore.Around {
 	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn,
-		TakeCode: m.Slots.RestoreCode}
+		TakeCode: m.restoreCode}
 }
 
 // modulesUp names the PKCS#11 modules that respond or are still starting, since a call waits for those.

@@ -156,7 +156,7 @@ func restorePages(text string) (list []base.Page) {
 	chosen := *plan
 	chosen.Histories = histories
 
-	list = flowPages(text)
+	list = append(flowPages(text), rehearsalPages(text)...)
 	for _, one := range []backuppages.RestoreView{
 		{},
 		{Files: files},

@@ -99,7 +99,7 @@ func crossSite(t *testing.T, a *appliance) {
 func loggedInPages(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, r := range consoleRoutes() {
-		if r.Method != get || strings.Contains(r.Path, ":") || r.Permission == base.Public || r.Path == base.RestoreFlowPath || r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
+		if r.Method != get || strings.Contains(r.Path, ":") || r.Permission == base.Public || r.Path == base.RestoreFlowPath || r.Path == base.RehearsalPath || r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
 			continue
 		}
 		got := b.get(r.Path)

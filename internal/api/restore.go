@@ -119,6 +119,8 @@ type RestoreClusterRequest struct {
 	// The accounts that take part, with their passwords at the time of the backup. At least one must
 	// be a security officer, and policies can require more.
 	People []restore.Credentials `json:"people"`
+	// Restore a rehearsal, which runs beside the real cluster and has no effect outside its own machines.
+	Rehearsal bool `json:"rehearsal,omitzero"`
 }
 
 // AddRestoreFile gives the node a backup for the restore of a lost cluster. The node verifies it as far

@@ -50,6 +50,8 @@ type JoinClusterRequest struct {
 	Address     string `json:"address"`     // The host and port from the invitation.
 	Fingerprint string `json:"fingerprint"` // The fingerprint from the invitation.
 	Code        string `json:"code"`        // The invitation code.
+	// Must be true if the cluster is a rehearsal, and only then.
+	Rehearsal bool `json:"rehearsal,omitzero"`
 	NewIdentity
 }
 

@@ -41,6 +41,9 @@ type Status struct {
 	Keys        coverage.Summary    `json:"keys"`     // The keys of the whole cluster.
 	Sealing     nodekey.Sealing     `json:"sealing"`  // The protection of the stored codes, and why the node is sealed if it is.
 	Problems    []situation.Problem `json:"problems"` // The problems that need attention, the most severe first.
+
+	// Whether the cluster only rehearses a restore. A sealed node reports that too.
+	Rehearsal bool `json:"rehearsal,omitempty"`
 }
 
 // ClusterName identifies a cluster.

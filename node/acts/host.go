@@ -28,6 +28,8 @@ type Host struct {
 	Member  func() error                                 // fails once the node was removed
 	Go      func(task func())                            // starts a task that ends with the node
 
+	Rehearses func() bool // see IsRehearsal; may be nil
+
 	Acts    *Recorder
 	Jobs    *Jobs
 	Overdue *OverdueList

@@ -35,7 +35,7 @@ type delivery struct {
 
 // Files lists the files from which an application on this node reads the codes of its slots. Each exists while its slot is open.
 func (a *Apps) Files(app fsm.App) []CodeFile {
-	if app.Delivery.Kind != fsm.DeliverFile || !app.On(a.h.Name()) {
+	if app.Delivery.Kind != fsm.DeliverFile || !app.On(a.h.Name()) || a.h.IsRehearsal() {
 		return nil
 	}
 

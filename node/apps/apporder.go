@@ -76,6 +76,9 @@ func (a *Apps) Waits(name, node string) string {
 
 // localApps returns the applications of this node.
 func (a *Apps) localApps() map[string]fsm.App {
+	if a.h.IsRehearsal() { // they are those of the real cluster
+		return nil
+	}
 	apps := maps.Clone(a.h.State().Apps)
 	maps.DeleteFunc(apps, func(_ string, app fsm.App) bool { return !app.On(a.h.Name()) })
 	return apps

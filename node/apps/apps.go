@@ -185,6 +185,10 @@ func (a *Apps) RestartJob(actor fsm.Actor, name string) (*acts.Job, error) {
 
 // restartable refuses an application that cannot be restarted on this node.
 func (a *Apps) restartable(name string) error {
+	if err := a.h.RefuseInRehearsal("restarts no application"); err != nil {
+		return err
+	}
+
 	app, ok := a.h.State().Apps[name]
 	switch {
 	case !ok:

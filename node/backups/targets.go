@@ -46,6 +46,11 @@ func (b *Backups) active() []*target {
 
 // newTargets returns the targets for these settings, with the built-in one where it is needed.
 func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) {
+	if b.h.IsRehearsal() { // the destinations are those of the real cluster
+		settings = nil
+		added = nil
+	}
+
 	for _, t := range settings {
 		place, err := t.place(b.h.Write)
 		if err != nil { // the configuration was checked

@@ -304,7 +304,7 @@ func (c CRLs) Public(fingerprint string) (fsm.SignedCRL, error) {
 	s := c.h.State()
 	l := s.CRLs[fingerprint]
 	removed := c.h.Member() != nil // Member fails once this node was removed from its cluster
-	if !l.Settings.On || !l.Settings.Public || removed {
+	if !l.Settings.On || !l.Settings.Public || removed || c.h.IsRehearsal() {
 		return fsm.SignedCRL{}, notFound("there is no public revocation list at this address")
 	}
 	return current(s, l)

@@ -46,6 +46,9 @@ func signPermission(actor fsm.Actor) fsm.Permission {
 
 // draft prepares the next list of a key from the state s.
 func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
+	if err := c.h.RefuseInRehearsal("signs no CRL"); err != nil {
+		return d, err
+	}
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}

@@ -62,7 +62,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 				return
 			}
 			rs.h.Log.Error("the uploaded backup cannot be deleted", "error", err)
-		case checklist.Of(s, rs.around.Modules()).Open == 0:
+		case !s.IsRehearsal() && checklist.Of(s, rs.around.Modules()).Open == 0: // a rehearsal ends when it is erased
 			if _, err := rs.h.Cluster.Apply(ctx, &fsm.FinishRestore{}, rs.h.Self()); err != nil {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
 				changed = nil // wait the whole pause: a refusal changes the state too, and would end the wait at once

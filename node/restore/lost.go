@@ -1,5 +1,5 @@
-// This file checks that a cluster may be restored here: none of its nodes still runs, and the people in the backup could log in and
-// approve.
+// This file checks that a cluster may be restored here: none of its nodes still runs, unless this is a rehearsal, and the people in the
+// backup could log in and approve.
 
 package restore
 
@@ -12,17 +12,29 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
 
+var errFromRehearsal = acts.Refuse("this backup is from a rehearsal, so no cluster is restored from it: use the backups of the real cluster")
+
 // obstacle returns why a cluster cannot be restored on this node, regardless of who restores it.
-func (u *Upload) obstacle(ctx context.Context, s *fsm.State) error {
-	if err := checkClusterLost(ctx, s, u.around.PeerAddress); err != nil {
+func (u *Upload) obstacle(ctx context.Context, s *fsm.State, rehearsal bool) (err error) {
+	switch {
+	case s.IsRehearsal():
+		err = errFromRehearsal
+	case rehearsal:
+		err = u.around.CheckSpare(ctx, rehearse.RealOf(s))
+	default:
+		err = checkClusterLost(ctx, s, u.around.PeerAddress)
+	}
+	if err != nil {
 		return err
 	}
+
 	if !slices.ContainsFunc(s.Restorers(nil).Needed, func(name string) bool { return s.Accounts[name].Has(fsm.SecurityOfficer) }) {
 		return acts.Refuse("a restore needs the password of a security officer, and none had chosen one when this backup was created. " +
 			`Use a later backup, or create a new cluster with the same slots, and restore the keys with "keyferry backup restore --other-cluster"`)
@@ -32,6 +44,8 @@ func (u *Upload) obstacle(ctx context.Context, s *fsm.State) error {
 
 // probeTimeout bounds the probe of a node.
 const probeTimeout = 5 * time.Second
+
+const orRehearse = `To practice beside the running cluster, choose a rehearsal ("keyferry cluster restore --rehearsal")`
 
 // checkClusterLost refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
 func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
@@ -68,10 +82,11 @@ func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 	switch {
 	case len(open) > 0:
 		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. "+
-			"Let this machine join that node instead. If all of them have no majority, force one of them to go on", strings.Join(open, " and "))
+			"Let this machine join that node instead. If all of them have no majority, force one of them to go on. "+orRehearse, strings.Join(open, " and "))
 	case len(sealed) > 0:
 		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. "+
-			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
+			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore. "+orRehearse,
+			strings.Join(sealed, " and "))
 	}
 
 	return ctx.Err() // after a cancellation, the probes prove nothing

@@ -12,10 +12,12 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -34,6 +36,8 @@ type Upload struct {
 	code *backup.Code // kept between two pages of a browser
 	view ClusterView
 	end  *time.Timer
+
+	rehearsal atomic.Bool // see ChooseRehearsal
 }
 
 // UploadAround holds the dependencies of an Upload on the node.
@@ -46,6 +50,9 @@ type UploadAround struct {
 
 	// HasHSM reports whether this machine has the admin token of the node that created a backup.
 	HasHSM func(context.Context, backups.Secrets) (bool, error)
+
+	// CheckSpare refuses a rehearsal on a machine that has an HSM of the real cluster.
+	CheckSpare func(context.Context, *rehearse.Real) error
 }
 
 // NewUpload returns an Upload that has no backup yet.
@@ -68,6 +75,8 @@ type ClusterView struct {
 
 	Restorers fsm.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
 	Clients   []string      `json:"signing_clients,omitempty"` // they come back suspended
+
+	Rehearsal bool `json:"rehearsal,omitempty"` // the view is for a rehearsal, which has other obstacles
 }
 
 // Account is a person in a backup.
@@ -139,6 +148,19 @@ func (u *Upload) forgetCode() {
 	u.code = nil
 }
 
+// ChooseRehearsal says whether Unlock previews a rehearsal. The choice outlasts uploads and codes.
+func (u *Upload) ChooseRehearsal(rehearsal bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.rehearsal.Swap(rehearsal) != rehearsal {
+		u.view = ClusterView{}
+		u.forgetCode()
+	}
+}
+
+// RehearsalChosen returns the last choice.
+func (u *Upload) RehearsalChosen() bool { return u.rehearsal.Load() }
+
 // unlockTimeout bounds how long Unlock keeps the recovery code.
 const unlockTimeout = 2 * time.Hour
 
@@ -150,7 +172,7 @@ func (u *Upload) Unlock(ctx context.Context, code []byte) error {
 		return acts.Refusing(err)
 	}
 
-	v, err := u.Preview(ctx, code)
+	v, err := u.preview(ctx, code, u.RehearsalChosen())
 	if err != nil {
 		kept.Clear()
 		return err
@@ -206,12 +228,24 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 // Restore opens the backup, checks the credentials and that the cluster is lost, and calls decide to commit the node to the restore.
 // The argument open of decide names the users who can log in afterwards.
 func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
+	return u.restore(ctx, code, who, false, decide)
+}
+
+// Rehearse is Restore beside the real cluster. It checks that this machine has none of its HSMs, and contacts none of its nodes.
+func (u *Upload) Rehearse(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
+	return u.restore(ctx, code, who, true, decide)
+}
+
+func (u *Upload) restore(ctx context.Context, code []byte, who []Credentials, rehearsal bool, decide func(*Contents, []string) error) error {
 	defer clear(code)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
 	if err := u.around.MayEnter(); err != nil {
 		return err
+	}
+	if u.view.Rehearsal && !rehearsal {
+		return acts.Refuse("the plan is for a rehearsal: ask for a rehearsal too, or choose a real restore and read its plan")
 	}
 
 	c, err := u.unlock(code)
@@ -222,11 +256,15 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 		return err
 	}
 
+	if c.State.IsRehearsal() { // before the passwords, which cannot help
+		return errFromRehearsal
+	}
+
 	open, err := checkRestorers(ctx, c.State, who)
 	if err != nil {
 		return err
 	}
-	if err := u.obstacle(ctx, c.State); err != nil {
+	if err := u.obstacle(ctx, c.State, rehearsal); err != nil {
 		return err
 	}
 	if err := u.keep(c); err != nil {
@@ -335,6 +373,10 @@ func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Re
 
 // Preview describes what the uploaded backup would restore.
 func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) {
+	return u.preview(ctx, code, false)
+}
+
+func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (ClusterView, error) {
 	defer clear(code)
 	if err := u.around.MayEnter(); err != nil {
 		return ClusterView{}, err
@@ -378,9 +420,12 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 
 	v.Restorers = c.State.Restorers(nil)
 	v.Clients = slices.Sorted(maps.Keys(c.State.SigningClients))
-	v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
+	v.Rehearsal = rehearsal
+	if !rehearsal && !c.State.IsRehearsal() {
+		v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
+	}
 	if err == nil {
-		err = u.obstacle(ctx, c.State)
+		err = u.obstacle(ctx, c.State, rehearsal)
 	}
 	if err != nil && !acts.IsRefusal(err) {
 		return v, err

@@ -34,10 +34,18 @@ func (c Credential) hash() string {
 
 func tokenHash(token string) string { return acts.DigestHex([]byte(token)) }
 
+// checkServing refuses all clients on a node that was removed, or is part of a rehearsal.
+func (s *Signing) checkServing() error {
+	if err := s.h.RefuseInRehearsal("serves no client"); err != nil {
+		return err
+	}
+	return s.h.Member()
+}
+
 // admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
 // which would bypass its PIN here.
 func (s *Signing) admit(c Credential) (fsm.SigningClient, error) {
-	if err := s.h.Member(); err != nil {
+	if err := s.checkServing(); err != nil {
 		return fsm.SigningClient{}, fail(503, "not_member", "%s", err)
 	}
 
@@ -126,7 +134,7 @@ func (s *Signing) Handle(m *p11client.Mux) {
 
 // authenticate authenticates a PKCS#11 client by its certificate. The result is never nil.
 func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry, error) {
-	if err := s.h.Member(); err != nil {
+	if err := s.checkServing(); err != nil {
 		return new(clientEntry), fail(503, "not_member", "%s", err)
 	}
 

@@ -22,6 +22,10 @@ import (
 
 // newCode creates an enrollment code that leads to this node, and returns it with its hash.
 func (s *Signing) newCode() (text, hash string, err error) {
+	if err := s.h.RefuseInRehearsal("serves no client"); err != nil {
+		return "", "", err
+	}
+
 	node := s.h.State().Nodes[s.h.Name()]
 	code := p11client.EnrollmentCode{Address: addressOf(node)}
 	if code.Address == "" {
@@ -79,7 +83,7 @@ func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.
 // useCode checks an enrollment code and registers the machine. It proposes a command only if that can succeed, so that guesses cannot flood
 // the audit log.
 func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) error {
-	if err := s.h.Member(); err != nil {
+	if err := s.checkServing(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
 

@@ -116,6 +116,11 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if err != nil {
 		return acts.Refusing(err)
 	}
+	if s.around.CheckModule != nil {
+		if err := s.around.CheckModule(ctx, mod); err != nil {
+			return err
+		}
+	}
 
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
 	if err := fsm.CheckLabel(n.Label); err != nil {

@@ -584,6 +584,8 @@ type Around struct {
 	Seen        func(node string) acts.Seen                                   // if nil, all nodes count as online
 
 	NoDomain func(context.Context, *hsm.Module) string // why a module's self-test rules out a key domain, or ""; may be nil
+
+	CheckModule func(context.Context, *hsm.Module) error // refuses a module for a new slot; may be nil
 }
 
 // A Sealer encrypts stored secrets with the node key.

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -31,6 +32,8 @@ func restoreRoutes() []route {
 		handle(api.UploadBackup, uploadBackup),
 		handle(api.PreviewRestore, previewRestore),
 		handle(api.RestoreCluster, restoreCluster),
+		handle(api.ChooseRehearsal, chooseRehearsal),
+		handle(api.GetRehearsal, getRehearsal),
 		handle(api.GetChecklist, getChecklist),
 		handle(api.DismissChecklistItem, dismissChecklistItem),
 	}
@@ -82,7 +85,11 @@ func previewRestore(c *call, q api.RecoveryCode) (restore.ClusterView, error) {
 
 func restoreCluster(c *call, q api.RestoreClusterRequest) (api.ClusterName, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
-	if err := c.cfg.Node.Restore(c.ctx, c.actor, []byte(q.Code), q.People); err != nil {
+	begin := c.cfg.Node.Restore
+	if q.Rehearsal {
+		begin = c.cfg.Node.Rehearse
+	}
+	if err := begin(c.ctx, c.actor, []byte(q.Code), q.People); err != nil {
 		return api.ClusterName{}, httperr.Expose(err)
 	}
 	m, err := c.cfg.Node.Member()
@@ -92,6 +99,12 @@ func restoreCluster(c *call, q api.RestoreClusterRequest) (api.ClusterName, erro
 	restored := m.State().Cluster
 	return api.ClusterName{ID: restored.ID, Name: restored.Name}, nil
 }
+
+func chooseRehearsal(c *call, q api.ChooseRehearsalRequest) (api.None, error) {
+	return api.None{}, httperr.Expose(c.cfg.Node.RestoreFlow().ChooseRehearsal(q.Rehearsal))
+}
+
+func getRehearsal(c *call, _ api.None) (rehearse.Result, error) { return c.m.RehearsalResult(c.actor) }
 
 func getChecklist(c *call, _ api.None) (checklist.List, error) {
 	return c.m.Restores.ChecklistFor(c.actor)

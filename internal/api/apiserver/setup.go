@@ -41,16 +41,13 @@ func initCluster(c *call, q api.InitClusterRequest) (f node.Founded, err error) 
 }
 
 func joinCluster(c *call, q api.JoinClusterRequest) (api.Membership, error) {
-	var m *node.Member
 	certified, err := prepareIdentity(c, q.NewIdentity)
-	switch {
-	case err != nil:
+	if err != nil {
 		return api.Membership{}, err
-	case certified != nil:
-		m, err = c.cfg.Node.JoinUnder(c.ctx, q.Address, q.Fingerprint, q.Code, *certified)
-	default:
-		m, err = c.cfg.Node.Join(c.ctx, q.Address, q.Fingerprint, q.Code)
 	}
+
+	invitation := node.Invitation{Address: q.Address, Fingerprint: q.Fingerprint, Code: q.Code, Rehearsal: q.Rehearsal}
+	m, err := c.cfg.Node.JoinInvited(c.ctx, invitation, certified)
 	if err != nil {
 		return api.Membership{}, httperr.Expose(err)
 	}

@@ -28,7 +28,7 @@ func getStatus(c *call, _ api.None) (api.Status, error) {
 	n := c.cfg.Node
 	s := api.Status{
 		Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(),
-		Sealing: n.Sealing(), Console: c.cfg.Certificate.Status(), Reloaded: n.LastReload(),
+		Sealing: n.Sealing(), Console: c.cfg.Certificate.Status(), Reloaded: n.LastReload(), Rehearsal: n.IsRehearsal(),
 		Nodes: []api.NodeStatus{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}},
 	}
 	if c.m == nil {

@@ -33,6 +33,8 @@ type List struct {
 	Recovered time.Time `json:"recovered,omitzero"` // when a recovery was forced or a rollback was found
 
 	Held []string `json:"held,omitempty"` // what nodes do not do automatically until the restore is finished
+
+	Rehearsal bool `json:"rehearsal,omitempty"` // the cluster is a rehearsal, whose checklist is shorter and never finishes
 }
 
 // An Item is one step of the checklist.
@@ -120,8 +122,9 @@ func Exists(s *fsm.State) bool { return s.Backup.After != nil && len(s.Backup.Af
 func Of(s *fsm.State, running []string) List {
 	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
+	l.Rehearsal = s.IsRehearsal()
 	for _, r := range rules {
-		if !f.applies(r.name) {
+		if !f.applies(r.name) || f.isOnlyForReal(r.name) {
 			continue
 		}
 

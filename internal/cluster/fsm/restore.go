@@ -42,6 +42,7 @@ type Restoring struct {
 	From       string
 	Made       time.Time
 	Open       []string // accounts whose owners have proved their passwords
+	Rehearsal  bool     // see Restored
 
 	Keys         []FoundKey // for the checklist
 	Destinations []string   // for the checklist: the backup destinations in the node's own configuration
@@ -93,6 +94,7 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 	}
 	if next.Protocol() >= ProtocolHistories {
 		next.Backup.After.Seq = LastAuditSeq(s)
+		next.Backup.After.Rehearsal = r.Rehearsal
 	}
 
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,

@@ -30,7 +30,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 		return fsm.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
 
-	if v.State.Unfinished() {
+	if v.State.Unfinished() && !v.State.IsRehearsal() { // a rehearsal ends when it is erased
 		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist,
 			may(fsm.MayManageBackups, fsm.AnySlot)})
 	}

@@ -16,6 +16,9 @@ import (
 // save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
 // field to their ID.
 func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s secrets, id *string) error {
+	if err := m.h.RefuseInRehearsal("uses no destinations and no recipients"); err != nil {
+		return err
+	}
 	if content := s.encode(); content != nil && *id == "" {
 		if err := m.vault.put(content); err != nil {
 			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)

@@ -24,6 +24,7 @@ type Reporter struct {
 	recipients        []Recipient              // of both kinds
 	outlets           []Outlet                 // in the same order
 	own               fsm.Notices              // the node's own ledger
+	muted             bool                     // see Mute
 	replicationFailed bool                     // the last change of the replicated ledger has failed
 	absent            map[ledgerStore][]string // see Report.Absent
 }
@@ -54,6 +55,14 @@ func (r *Reporter) SetAdded(list []Recipient) {
 	r.combine()
 }
 
+// Mute says whether the node has no recipients, whatever is set.
+func (r *Reporter) Mute(muted bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.muted = muted
+	r.combine()
+}
+
 // combine derives the outlets. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
 func (r *Reporter) combine() {
 	before := r.outlets
@@ -63,6 +72,10 @@ func (r *Reporter) combine() {
 		if !slices.ContainsFunc(r.fixed, func(f Recipient) bool { return f.Name == to.Name }) {
 			r.recipients = append(r.recipients, to)
 		}
+	}
+
+	if r.muted {
+		r.recipients = nil
 	}
 
 	for n, to := range r.recipients {

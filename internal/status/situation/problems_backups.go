@@ -39,7 +39,7 @@ var (
 
 // backupProblems reports what the stored backups would not restore, and the destinations and drills that fail.
 func (v *Situation) backupProblems() (list []Problem) {
-	if v.localOnly {
+	if v.localOnly || v.State.IsRehearsal() {
 		return nil
 	}
 

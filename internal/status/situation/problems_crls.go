@@ -36,6 +36,10 @@ const listWithin = 24 * time.Hour // after a revocation: CA/Browser Forum, Basel
 
 // crlProblems reports what people have to do for the revocation lists. It needs no open slot.
 func (v *Situation) crlProblems() (list []Problem) {
+	if v.State.IsRehearsal() { // it signs none
+		return nil
+	}
+
 	for _, l := range v.State.ActiveCRLs() {
 		label, _ := issuing.KeyLabel(v.State, l.Slot, l.Key)
 		key := fmt.Sprintf("key %s in slot %s", label, l.Slot)

@@ -17,6 +17,7 @@ func SetupRoutes() []base.Route {
 		base.Post("/restore/discard", base.Started, discardBackups),
 		base.Post("/restore/code", base.Started, beforeRestore(base.Throttled(unlockBackup))),
 		base.Post("/restore/history", base.Started, beforeRestore(chooseHistory)),
+		base.Post("/restore/rehearsal", base.Started, beforeRestore(chooseRehearsal)),
 		base.Post("/restore", base.Started, base.Throttled(restoreCluster)),
 	}
 }
@@ -46,12 +47,18 @@ func showRestore(c *base.Call, f *base.Form) error {
 	if v.Plan != nil {
 		v.ClusterView = v.Plan.Cluster
 	}
+	v.Rehearsal = c.Console.Node.Entrance().Backup().RehearsalChosen()
 	return c.Show(RestorePageOf(v, f))
 }
 
 // RestorePageOf returns the page on which a new node restores a lost cluster.
 func RestorePageOf(v RestoreView, f *base.Form) base.Page {
-	return base.Page{Name: "restore", Title: "Restore a lost cluster", Crumbs: base.StartCrumbs(), Form: f, Data: v}
+	p := base.Page{Name: "restore", Title: "Restore a lost cluster", Crumbs: base.StartCrumbs(), Form: f, Data: v}
+	if v.Rehearsal {
+		p.Title = "Rehearse a restore"
+		p.Guide = "rehearse-a-restore"
+	}
+	return p
 }
 
 // beforeRestore lets a handler run only while the node belongs to no cluster. These routes need only the setup code, which must not give
@@ -94,6 +101,14 @@ func chooseHistory(c *base.Call) error {
 	return c.SeeOther("/restore")
 }
 
+func chooseRehearsal(c *base.Call) error {
+	f := c.ReadForm("rehearsal")
+	if err := c.Console.Node.RestoreFlow().ChooseRehearsal(f.Text("rehearsal") != ""); err != nil {
+		return err
+	}
+	return c.SeeOther("/restore")
+}
+
 const (
 	spareRestorers = 2  // fields for accounts beyond the required ones
 	maxRestorers   = 50 // four roles can approve, and a policy asks for at most ten people
@@ -125,7 +140,12 @@ func restoreCluster(c *base.Call) error {
 		f.Fail("name1", "Enter the account name of a security officer.")
 		return showRestore(c, f)
 	}
-	if err := c.Console.Node.Entrance().Restore(c.Request().Context(), people); err != nil {
+
+	begin := c.Console.Node.Entrance().Restore
+	if f.Text("rehearsal") != "" { // as the page said, even if another browser has chosen since
+		begin = c.Console.Node.Entrance().Rehearse
+	}
+	if err := begin(c.Request().Context(), people); err != nil {
 		return c.ShowAgain(f, "name1", httperr.Expose(err), showRestore)
 	}
 	return c.SeeOther("/")

@@ -78,6 +78,7 @@ func restoreRoutes() []base.Route {
 		base.Post(base.RestoreFlowPath+"/card", fsm.MayManageSlots, submitFlowCard).Forwardable(),
 		base.Post(base.RestoreFlowPath+"/stop", fsm.MayTendCodes, stopFlow).Forwardable(),
 
+		base.Get(base.RehearsalPath, fsm.MayView, rehearsalPage),
 		base.Get(paths.Checklist, fsm.MayView, checklistPage),
 		base.Post(paths.Checklist, fsm.MayManageBackups, dismissItem).Limit(base.MaxKeyList),
 	}

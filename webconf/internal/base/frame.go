@@ -24,6 +24,8 @@ type Frame struct {
 	Notes   []string
 	Undone  []string // warnings about what the last action left undone
 
+	Rehearsal bool // the cluster only rehearses a restore
+
 	HeaderCounts
 
 	zone    *time.Location                    // in which times are shown; nil: UTC
@@ -53,6 +55,7 @@ func (c *Call) Frame(p Page) Frame {
 	if c.Request().Method != http.MethodGet {
 		f.Back = "/"
 	}
+	f.Rehearsal = c.Console.Node.IsRehearsal()
 	if c.Member == nil {
 		return f
 	}

@@ -302,7 +302,8 @@ func beginJoin(c *base.Call, f *base.Form, field string, i node.Invitation, unde
 	if !f.OK() {
 		return showJoin(c, f)
 	}
-	if err := c.Console.Node.Entrance().Join(i.Address, i.Fingerprint, i.Code, under); err != nil {
+	i.Rehearsal = f.Text("rehearsal") != ""
+	if err := c.Console.Node.Entrance().JoinInvited(i, under); err != nil {
 		return c.ShowAgain(f, field, err, showJoin)
 	}
 	c.Start.Data.Joining = &base.Form{Name: f.Name, Values: f.Values, Status: http.StatusOK}

@@ -196,8 +196,9 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 		Parts: []base.SecretFact{{Name: "Address", Value: made.Address, Class: "copy"}, {Name: "Fingerprint", Value: made.Fingerprint, Class: "block"},
 			{Name: "Invitation code", Value: made.Code, Class: "code"},
 			{Name: "Command", Value: made.Command(), Class: "block"}},
-		Commands: []base.Given{{Name: "Without a browser, run this on the new node:", Value: node.Invitation{Certified: made.Certified}.Command()}},
-		Links:    []base.Crumb{{Text: "Back to overview", Path: "/"}}}
+		Commands: []base.Given{{Name: "Without a browser, run this on the new node:",
+			Value: node.Invitation{Certified: made.Certified, Rehearsal: made.Rehearsal}.Command()}},
+		Links: []base.Crumb{{Text: "Back to overview", Path: "/"}}}
 	if made.Certified {
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
 			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")

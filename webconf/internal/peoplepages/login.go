@@ -151,6 +151,9 @@ func landingPath(c *base.Call, next string) string {
 		if restoresSlots(c) {
 			return base.RestoreFlowPath
 		}
+		if c.Member.State().IsRehearsal() {
+			return base.RehearsalPath
+		}
 		return paths.Checklist
 	}
 	return next

@@ -84,6 +84,9 @@ func keysIfUnknown(ctx context.Context, a *base.App, s api.Status) []coverage.Ke
 }
 
 func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
+	if s.Rehearsal {
+		row("Rehearsal", `this is not the real cluster. "keyferry cluster rehearsal" shows the result, and how to erase it`)
+	}
 	row("Node", s.Node+" ("+s.Version+")")
 	if s.Uptime > 0 { // a daemon of an older version does not report it
 		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))

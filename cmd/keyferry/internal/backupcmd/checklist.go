@@ -61,6 +61,8 @@ func checklistTable(l checklist.List, row func(...any)) {
 	switch {
 	case l.Item("code").State == checklist.Open:
 		row(`To enter the recovery code, run "keyferry backup code --again". Confirm other items with "keyferry backup checklist dismiss".`)
+	case l.Open == 0 && l.Rehearsal:
+		row(`Nothing is left to rehearse. "keyferry cluster rehearsal" shows the result, and how to erase it.`)
 	case l.Open == 0 && !l.Recovered.IsZero():
 		row("The checklist is finished.")
 	case l.Open == 0:

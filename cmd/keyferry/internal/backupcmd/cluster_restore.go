@@ -27,6 +27,7 @@ type guidedRestore struct {
 	people, codeFiles         []string // the values of --as and --code-file
 	history                   string
 	yes, dryRun, stop, reader bool
+	rehearsal                 bool
 	answers                   restoreflow.Answers
 	cards                     slotcmd.CardFlags
 
@@ -53,7 +54,7 @@ files. On a node that has joined the restored cluster, it creates that node's to
 Without a terminal, the first line of standard input is the recovery code, or empty if none is
 needed. One password for each --as follows. More in docs/guides/restore-a-cluster.md.`,
 		Args: cobra.ArbitraryArgs,
-		RunE: func(c *cobra.Command, args []string) error { return r.run(c.Context(), args) },
+		RunE: func(c *cobra.Command, args []string) error { return r.runOrRehearse(c.Context(), args) },
 	}
 	c.Flags().StringArrayVar(&r.people, "as", nil, "`account` that takes part; can be repeated (default at a terminal: those in the plan)")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show the plan or the progress")
@@ -64,6 +65,7 @@ needed. One password for each --as follows. More in docs/guides/restore-a-cluste
 	c.Flags().BoolVar(&r.answers.Outdated, "outdated", false, "restore keys with earlier names or certificates, if no file has the current ones")
 	c.Flags().StringVar(&r.history, "history", "", "`ID` of the history to restore, if the backups have several; or the name of its last backup")
 	c.Flags().BoolVar(&r.answers.OtherKeys, "other-keys", false, "also restore the keys that only another history has")
+	c.Flags().BoolVar(&r.rehearsal, "rehearsal", false, "only rehearse, beside the real cluster: see docs/guides/rehearse-a-restore.md")
 	c.Flags().BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	r.cards.AddModuleFlag(c)
 	c.MarkFlagsMutuallyExclusive("stop", "dry-run")
@@ -215,7 +217,7 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 		r.people = needed
 	}
 
-	if err := r.Confirm(r.yes, "This node continues with this plan, and the old nodes are no longer members. Restore the cluster?"); err != nil {
+	if err := r.Confirm(r.yes, r.question()); err != nil {
 		return err
 	}
 
@@ -225,7 +227,8 @@ func (r *guidedRestore) restoreState(ctx context.Context) error {
 				return err
 			}
 		}
-		_, err := api.RestoreCluster.Call(ctx, r.Client(), api.RestoreClusterRequest{RecoveryCode: api.RecoveryCode{Code: r.code}, People: r.passwords})
+		_, err := api.RestoreCluster.Call(ctx, r.Client(), api.RestoreClusterRequest{RecoveryCode: api.RecoveryCode{Code: r.code}, People: r.passwords,
+			Rehearsal: r.rehearsal})
 		if err == nil {
 			fmt.Fprint(r.Err, "\nThe accounts and settings are restored.\n")
 		}

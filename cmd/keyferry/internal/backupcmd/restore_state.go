@@ -101,6 +101,9 @@ func restorePreview(v restore.ClusterView) []string {
 	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.",
 		v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), base.Ago(v.Created), v.Node,
 		base.Count(len(v.Nodes), "node"), base.Count(len(v.Slots), "slot"), base.Count(len(v.People), "account"))}
+	if v.Rehearsal {
+		lines = append(lines, "This is a rehearsal: it stores nothing in the destinations, notifies nobody, and serves no client or application.")
+	}
 	if r := v.Restorers; len(r.Needed) > 0 {
 		who := strings.Join(r.Needed, ", ")
 		if len(r.Instead) > 0 {
@@ -113,7 +116,7 @@ func restorePreview(v restore.ClusterView) []string {
 		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
 	}
 
-	if len(v.Clients) > 0 {
+	if len(v.Clients) > 0 && !v.Rehearsal {
 		lines = append(lines, "Clients that will be suspended: "+strings.Join(v.Clients, ", ")+".")
 	}
 	return lines

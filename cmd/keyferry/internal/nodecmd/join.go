@@ -14,6 +14,7 @@ import (
 // JoinCommand returns "keyferry join".
 func JoinCommand(a *base.App) *cobra.Command {
 	var address, fingerprint string
+	var rehearsal bool
 	var under certifiedFlags
 	c := &cobra.Command{
 		Use:   "join",
@@ -36,7 +37,7 @@ issued with --owner and --identity (see "keyferry identity gen-csr").`,
 				return q, err
 			}
 			i, err := askInvitation(a, address, fingerprint)
-			return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, NewIdentity: id}, err
+			return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, Rehearsal: rehearsal, NewIdentity: id}, err
 		}, func(m api.Membership, row func(...any)) {
 			row("Cluster", m.Cluster)
 			row("Node", m.Node)
@@ -46,6 +47,7 @@ issued with --owner and --identity (see "keyferry identity gen-csr").`,
 	}
 	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
 	c.Flags().StringVar(&fingerprint, "fingerprint", "", "`SHA-256` fingerprint from the invitation")
+	c.Flags().BoolVar(&rehearsal, "rehearsal", false, "join the rehearsal of a restore, which refuses nodes without this flag")
 	c.MarkFlagsRequiredTogether("address", "fingerprint")
 	under.add(c)
 	return c

@@ -1,0 +1,19 @@
+package backuppages
+
+import (
+	"github.com/keyferry/keyferry/internal/backups/rehearse"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+func rehearsalPage(c *base.Call) error {
+	result, err := c.Member.RehearsalResult(c.Actor)
+	if err != nil {
+		return err
+	}
+	return c.Show(RehearsalPageOf(result))
+}
+
+// RehearsalPageOf returns the page with the result of a rehearsal.
+func RehearsalPageOf(result rehearse.Result) base.Page {
+	return base.Page{Name: "rehearsal", Title: "Result of the rehearsal", Nav: "/backups", Guide: "rehearse-a-restore", Live: true, Data: result}
+}

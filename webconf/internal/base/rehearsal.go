@@ -1,0 +1,4 @@
+package base
+
+// RehearsalPath is the page with the result of a rehearsal.
+const RehearsalPath = "/backups/rehearsal"
