@@ -82,10 +82,10 @@ func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 	switch {
 	case len(open) > 0:
 		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. "+
-			"Let this machine join that node instead. If all of them have no majority, force one of them to go on. "+orRehearse, strings.Join(open, " and "))
+			"Let this machine join that node instead, or force one to continue if they have no majority. "+orRehearse, strings.Join(open, " and "))
 	case len(sealed) > 0:
 		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. "+
-			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore. "+orRehearse,
+			"Run \"keyferry unseal\" there and let this machine join, or stop their daemons first if none can be unsealed. "+orRehearse,
 			strings.Join(sealed, " and "))
 	}
 

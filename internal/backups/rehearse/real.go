@@ -47,7 +47,7 @@ func (r *Real) CheckTokens(module string, networked bool, shown []hsm.TokenInfo)
 	for _, t := range shown {
 		if t.Initialized && r.has(t, networked) {
 			return acts.Refuse("a rehearsal must not use an HSM of the real cluster, and module %s shows its token %s: "+
-				"give the module another HSM, or a partition of its own", module, t.Serial)
+				"connect the module to a spare HSM", module, t.Serial)
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
@@ -47,7 +46,7 @@ func rehearsalRows(r rehearse.Result, row func(...any)) {
 	for _, k := range r.Keys {
 		outcome := "Restored and proved on " + words.And(k.Nodes) + "."
 		if !k.Restored {
-			outcome = "Not restored: " + strings.TrimSuffix(k.Problem, ".") + "."
+			outcome = "Not restored. " + words.Sentence(k.Problem)
 		}
 		row(k.Slot, k.Label, acts.Short(k.Fingerprint), outcome)
 	}
