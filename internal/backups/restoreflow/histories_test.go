@@ -91,7 +91,8 @@ func TestWhichHistoryNeedsNoQuestion(t *testing.T) {
 			m := newMachine(t)
 			m.hsmOf = c.hsmOf
 			want := m.add(archive{state: lost, id: originID})
-			if other := m.add(archive{state: c.other, day: 1}); c.isUsed {
+			other := m.add(archive{state: c.other, day: 1})
+			if c.isUsed {
 				want = other
 			}
 

@@ -14,7 +14,8 @@ func (m *machine) reported() (keys []string) {
 	for _, c := range m.replica.commands {
 		report := c.(*fsm.ExpectKeys)
 		for _, e := range report.Keys {
-			switch label := labels[e.Fingerprint]; {
+			label := labels[e.Fingerprint]
+			switch {
 			case e.Key.GivenUp:
 				keys = append(keys, label+" given up")
 			case report.AsOf == 0:
