@@ -51,6 +51,9 @@ type Request struct {
 	Spare    []byte   `json:"spare,omitempty"`    // Give: the card that gets copies of the shares instead
 	Software bool     `json:"software,omitempty"` // Give: that card is a file
 
+	// Originals are the shares of backup keys that a card copies to Spare. Such a request also has Holder, Points, Cards and Receiver.
+	Originals []hsm.Ask `json:"originals,omitempty"`
+
 	Backup *Backup `json:"backup,omitempty"` // Open
 	Lock   *Lock   `json:"lock,omitempty"`   // Open
 	Drill  bool    `json:"drill,omitempty"`  // Open: the keys are only verified. Older programs ignore this, and answer as for a restore.
@@ -138,7 +141,7 @@ func ParseRequest(text []byte) (a Asked, err error) {
 	if err := json.Unmarshal(a.body, &a.Request); err != nil {
 		return a, errors.New("this request is damaged: copy it again, from the first line to the last")
 	}
-	if a.Do != Register && a.Do != Give && (a.Do != Open || a.Lock == nil || a.Backup == nil) {
+	if a.Do != Register && a.Do != Give && !a.CopiesShares() && (a.Do != Open || a.Lock == nil || a.Backup == nil) {
 		return a, errors.New("this request asks for something that this version of Keyferry does not know: upgrade it")
 	}
 	return a, nil
@@ -205,6 +208,19 @@ func (a Asked) Wants(point []byte) (share int, ok bool) {
 	return 0, false
 }
 
+// SharesOf returns the numbers of the shares that name a card. There are several only if a file has made a false claim about a spare.
+func (a Asked) SharesOf(point []byte) (shares []int) {
+	if a.Lock == nil {
+		return nil
+	}
+	for i, s := range a.Lock.Shares {
+		if slices.ContainsFunc(s.Holders, func(h hsm.Holder) bool { return bytes.Equal(h.Point, point) }) {
+			shares = append(shares, i)
+		}
+	}
+	return shares
+}
+
 // Accepts reports whether the card with this public key can answer.
 func (a Asked) Accepts(point []byte) bool {
 	return (a.Do == Register && len(a.Cards) == 0) || a.Names(point)
@@ -229,34 +245,58 @@ func (a Asked) HandsOver() bool { return a.Do == Register && len(a.Cards) > 0 }
 func (a Asked) Answer(key ecdh.KeyExchanger) (answer Answer, err error) {
 	point := key.PublicKey().Bytes()
 	answer = Answer{Request: a.Digest(), Point: point}
-	if a.Do != Open {
-		if !a.Accepts(point) {
-			return answer, errors.New("the request is for another card")
-		}
-		if file, tells := key.(interface{ Software() bool }); tells {
-			answer.Software = file.Software()
-		}
-		if answer.Proof, err = a.prove(key); err == nil && a.Do == Give {
-			answer.Shares, err = a.giveShares(key)
-		}
-		return answer, err
+	if a.Do == Open {
+		return a.giveBackupShare(key, answer)
 	}
 
-	i, ok := a.Wants(point)
-	if !ok {
-		return answer, errors.New("this card does not open the keys in that backup")
+	if !a.Accepts(point) {
+		return answer, errors.New("the request is for another card")
+	}
+	if file, tells := key.(interface{ Software() bool }); tells {
+		answer.Software = file.Software()
 	}
 
-	s := a.Lock.Shares[i]
-	g, err := hsm.Ask{Public: a.Lock.Public, Share: i, Check: s.Check, Holders: s.Holders, Receiver: a.Lock.Receiver, About: answer.Request}.Give(key)
-	answer.Share = i
-	answer.Ephemeral = g.Ephemeral
-	answer.Wrapped = g.Wrapped
+	switch a.Do {
+	case Give:
+		answer.Shares, err = a.giveShares(key)
+	case copyShares:
+		answer.Shares, err = a.giveCopies(key)
+	}
+	if err == nil {
+		answer.Proof, err = a.prove(key, a.proved(answer))
+	}
 	return answer, err
 }
 
+// giveBackupShare completes the answer to Open. It tries each entry for the card, so that a forged one cannot hide the real one.
+func (a Asked) giveBackupShare(key ecdh.KeyExchanger, answer Answer) (Answer, error) {
+	failed := errors.New("this card does not open the keys in that backup")
+	for _, i := range a.SharesOf(answer.Point) {
+		s := a.Lock.Shares[i]
+		for _, h := range s.Holders {
+			if !bytes.Equal(h.Point, answer.Point) {
+				continue
+			}
+
+			ask := hsm.Ask{Public: a.Lock.Public, Share: i, Check: s.Check, Holders: []hsm.Holder{h}, Receiver: a.Lock.Receiver, About: answer.Request}
+			g, err := ask.Give(key)
+			if hsm.CodeOf(err) == hsm.BadWrapped {
+				failed = err
+				continue
+			}
+
+			answer.Share = i
+			answer.Ephemeral = g.Ephemeral
+			answer.Wrapped = g.Wrapped
+			return answer, err
+		}
+	}
+
+	return answer, failed
+}
+
 // prove shows that the card has its private key now.
-func (a Asked) prove(key ecdh.KeyExchanger) ([]byte, error) {
+func (a Asked) prove(key ecdh.KeyExchanger, proved []byte) ([]byte, error) {
 	for _, p := range a.Points {
 		with, err := key.Curve().NewPublicKey(p)
 		if err != nil {
@@ -267,7 +307,7 @@ func (a Asked) prove(key ecdh.KeyExchanger) ([]byte, error) {
 			return nil, err
 		}
 		defer clear(secret)
-		return proof(secret, a.Digest()), nil
+		return proof(secret, proved), nil
 	}
 	return nil, errors.New("the key on this card is not on P-256, P-384 or P-521")
 }
@@ -296,7 +336,9 @@ func NewTest() (t Test, points [][]byte, err error) {
 }
 
 // Passed reports whether an answer to Register or Give proves that it comes from the card whose public key it names.
-func (t Test) Passed(a Answer) bool {
+func (t Test) Passed(a Answer) bool { return t.passed(a, a.Request) }
+
+func (t Test) passed(a Answer, proved []byte) bool {
 	for _, k := range t.keys {
 		p, err := k.Curve().NewPublicKey(a.Point)
 		if err != nil {
@@ -307,7 +349,7 @@ func (t Test) Passed(a Answer) bool {
 			return false
 		}
 		defer clear(secret)
-		return hmac.Equal(a.Proof, proof(secret, a.Request))
+		return hmac.Equal(a.Proof, proof(secret, proved))
 	}
 	return false
 }

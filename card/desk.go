@@ -16,7 +16,7 @@ const maxOpenRequests = 16
 // ErrNoRequest means that a request is not open.
 var ErrNoRequest = errors.New("this request to a card has been answered or has expired, or the node was restarted: begin again")
 
-// A Desk holds open requests to register and to give shares. Each accepts one answer.
+// A Desk holds open requests to register, and to give or copy shares. Each accepts one answer.
 type Desk struct {
 	mu       sync.Mutex
 	requests []pending // oldest first
@@ -25,7 +25,7 @@ type Desk struct {
 type pending struct {
 	Asked
 	test     Test
-	receiver *ecdh.PrivateKey // of Give
+	receiver *ecdh.PrivateKey // of Give and Copy
 }
 
 // Register opens a request for a card to register. The caller sets all of r except the operation.
@@ -36,11 +36,15 @@ func (d *Desk) Register(r Request, now time.Time) (Asked, error) {
 
 // Give asks one of r.Cards for the shares in r.Wanted.
 func (d *Desk) Give(r Request, now time.Time) (Asked, error) {
+	r.Do = Give
+	return d.askWithReceiver(r, now)
+}
+
+func (d *Desk) askWithReceiver(r Request, now time.Time) (Asked, error) {
 	receiver, err := ecdh.P384().GenerateKey(rand.Reader)
 	if err != nil {
 		return Asked{}, err
 	}
-	r.Do = Give
 	r.Receiver = receiver.PublicKey().Bytes()
 	return d.ask(r, receiver, now)
 }
@@ -108,11 +112,16 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	if !p.Accepts(answer.Point) {
 		return Taken{}, fmt.Errorf("the request is not for the card %s", Check(answer.Point))
 	}
-	if !p.test.Passed(answer) {
+	if !p.test.passed(answer, p.proved(answer)) {
 		return Taken{}, errors.New("the card did not prove that it has the key that it names: let it answer again")
 	}
 
-	t, err := p.takeShares(p.receiver, answer)
+	take := p.takeShares
+	if p.CopiesShares() {
+		take = p.takeCopies
+	}
+
+	t, err := take(p.receiver, answer)
 	if err == nil {
 		d.requests = slices.Delete(d.requests, i, i+1)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
 )
@@ -50,8 +51,8 @@ func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 		return nil, errors.New("this answer is for another request: let the card answer the request that is shown now")
 	}
 
-	share, ok := r.Wants(a.Point)
-	if !ok || share != a.Share {
+	share := a.Share
+	if !slices.Contains(r.SharesOf(a.Point), share) {
 		return nil, fmt.Errorf("the card %s does not open the keys in this backup", Check(a.Point))
 	}
 	if r.given[share] && r.Missing() > 0 {

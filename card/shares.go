@@ -141,11 +141,12 @@ func (a Asked) giveShares(key ecdh.KeyExchanger) ([][]byte, error) {
 	return given, nil
 }
 
+var errDamaged = errors.New("this answer is damaged: let the card answer again")
+
 // takeShares decrypts the shares in an answer. They are in the order of the request, and nil where the card has none.
 func (a Asked) takeShares(receiver *ecdh.PrivateKey, answer Answer) (Taken, error) {
-	damaged := errors.New("this answer is damaged: let the card answer again")
 	if len(answer.Shares) != len(a.Wanted) {
-		return Taken{}, damaged
+		return Taken{}, errDamaged
 	}
 
 	t := Taken{Asked: a, Point: answer.Point, File: answer.Software, Shares: make([][]byte, len(a.Wanted))}
@@ -156,7 +157,7 @@ func (a Asked) takeShares(receiver *ecdh.PrivateKey, answer Answer) (Taken, erro
 		var err error
 		if t.Shares[i], err = open(receiver, answerInfo(a.Digest(), i), answer.Shares[i]); err != nil {
 			t.Wipe()
-			return Taken{}, damaged
+			return Taken{}, errDamaged
 		}
 	}
 
@@ -169,6 +170,8 @@ type Taken struct {
 	Point  []byte   // public key of the card
 	File   bool     // the card is reported to be a software card
 	Shares [][]byte // one for each of Wanted; nil where the card has none
+
+	Copies []hsm.Holder // one for each of Originals
 }
 
 // Wipe clears the shares.

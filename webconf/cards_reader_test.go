@@ -291,7 +291,14 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	uses(begun.location(), 0).wants(t, http.StatusSeeOther)
 	b.post(base.CardsPath, "need", "1", "known", "yes", "card", checks[0]).wants(t, http.StatusSeeOther)
 	uses(b.post(paths.Card(checks[0])+"/spare").location(), 0).wants(t, http.StatusConflict, "already registered")
-	b.follow(uses(b.post(paths.Card(checks[0])+"/spare").location(), 1)).wants(t, http.StatusOK, "opens new backups")
+	older := []byte(b.post("/backups/file").body)
+	copying := uses(b.post(paths.Card(checks[0])+"/spare").location(), 1)
+	b.follow(copying).wants(t, http.StatusOK, "present the original card "+checks[0])
+	uses(copying.location(), 1).wants(t, http.StatusUnprocessableEntity, "not a card that this request is for")
+	b.follow(uses(copying.location(), 0)).wants(t, http.StatusOK, "opens the backups that its original opens", "Download file")
+	if file := b.get(paths.Card(checks[1]) + "/file"); !strings.Contains(file.body, "keyferry-spare-card-1") {
+		t.Errorf("the file of the spare: %s", file.body)
+	}
 	if !slices.Equal(opening(), checks[:2]) {
 		t.Errorf("with the spare: %v", opening())
 	}
@@ -301,7 +308,10 @@ func TestBackupCardsInTheReader(t *testing.T) {
 		t.Errorf("after the loss: %+v", a.State().Backup.Cards.Known)
 	}
 
-	path := b.sendBackup([]byte(b.post("/backups/file").body), code).location()
+	path := b.sendBackup(older, code).location()
+	b.follow(uses(path+"/card", 1)).wants(t, http.StatusOK, "Enough cards have been read")
+
+	path = b.sendBackup([]byte(b.post("/backups/file").body), code).location()
 	uses(path+"/card", 0).wants(t, http.StatusUnprocessableEntity, "not a card that this request is for")
 	b.follow(uses(path+"/card", 2)).wants(t, http.StatusOK, "Enough cards have been read")
 

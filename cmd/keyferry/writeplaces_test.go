@@ -179,6 +179,8 @@ var writing = map[string]string{
 	"internal/backups/restoreflow tryOnce": "before the code is tried, which a failure prevents",
 	"internal/backups/restoreflow store":   "whole or not at all, and people give the file again",
 
+	"internal/backups/spares Keep": "whole or not at all, and people give the file again",
+
 	"cluster mayLead":   "raft log: a trial write, which is removed at once",
 	"node saveAudit":    "before a rejoin is decided: whole or not at all, and the command says so",
 	"node finishRejoin": "as restored state: the node's record is changed last, so the next start repeats it",

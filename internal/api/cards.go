@@ -46,6 +46,45 @@ type UseCardsRequest struct {
 	Cards []string `json:"cards"` // The check value or the holder of each card.
 }
 
+// CreateCardCopyRequest starts to copy the shares of a smart card to a spare, which is registered for
+// the same holder. The original answers the text in "request" with "keyferry card answer", and the same
+// caller sends the answer to CopyCard on this node within an hour.
+var CreateCardCopyRequest = declare[backups.CardRequest](Spec{
+	Name: "CreateCardCopyRequest", Summary: "Begin to copy a smart card to a spare",
+	Method: post, Path: "/backups/cards/copy/request", May: fsm.MayManageBackups,
+}, CardCopy{Card: "3f2a91c407bed655", Spare: exampleSpareCard.Card})
+
+// CardCopy is the request of CreateCardCopyRequest.
+type CardCopy struct {
+	Card  string `json:"card"`  // The check value of the original.
+	Spare string `json:"spare"` // The check value of the spare.
+
+	// The "lock" in the manifest of each further backup that the spare must open. Backups in the node's destinations need none.
+	Locks [][]byte `json:"locks,omitempty"`
+}
+
+// CopyCard accepts the answer to CreateCardCopyRequest. The spare then opens the backups that its
+// original opens, and both count as one card.
+var CopyCard = declare[backups.View](Spec{
+	Name: "CopyCard", Summary: "Copy a smart card to a spare",
+	Method: post, Path: "/backups/cards/copy", May: fsm.MayManageBackups,
+}, exampleCardAnswer)
+
+// DownloadSpareFile sends the file that is kept with a spare card. With it, the spare opens older
+// backups even if the cluster and all later backups are lost. The file is no secret.
+var DownloadSpareFile = declare[File](Spec{
+	Name: "DownloadSpareFile", Summary: "Download the file of a spare card",
+	Method: get, Path: "/backups/cards/:card/file", May: fsm.MayManageBackups,
+	Produces: "application/octet-stream",
+}, exampleSpareCard)
+
+// SpareCardRef names a spare card.
+type SpareCardRef struct {
+	Card string `path:"card" json:"-"` // The check value of the spare.
+}
+
+var exampleSpareCard = SpareCardRef{Card: "5f3a9c0177e2b4d8"}
+
 // SetCardHolder records that another person now has a smart card.
 var SetCardHolder = declare[backups.View](Spec{
 	Name: "SetCardHolder", Summary: "Change the holder of a smart card",

@@ -17,6 +17,8 @@ type BackupForm struct {
 	Slots  []string  `form:"slot" json:"-"`   // The slots to read. The default is all.
 	Stored string    `form:"stored" json:"-"` // A backup at one of the node's destinations, as DESTINATION/FILE.
 	File   io.Reader `form:"file" json:"-"`   // The backup.
+
+	Spares []string `form:"spare" json:"-"` // The content of the file of each spare card that the cluster does not know.
 }
 
 func (f BackupForm) writeForm(w *multipart.Writer) error {
@@ -28,9 +30,13 @@ func (f BackupForm) writeForm(w *multipart.Writer) error {
 	for _, slot := range f.Slots {
 		err = errors.Join(err, w.WriteField("slot", slot))
 	}
+	for _, spare := range f.Spares {
+		err = errors.Join(err, w.WriteField("spare", spare))
+	}
 	if err != nil {
 		return err
 	}
+
 	if f.File == nil {
 		return errors.Join(w.WriteField("stored", f.Stored), w.Close())
 	}

@@ -6,7 +6,6 @@ package backups
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -100,7 +100,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	if err != nil {
 		return fmt.Errorf("the HSM of this node cannot create a key for backups: %w", err)
 	}
-	if cmd.Lock, err = json.Marshal(lock); err == nil {
+	if cmd.Lock, err = spares.Encode(lock, spares.Of(spares.In(s.Backup.Cards.Lock), cmd.Cards...)); err == nil {
 		err = RememberLock(b.h.Store, cmd.Lock, "", true)
 	}
 	if err != nil {

@@ -22,9 +22,32 @@ func (b *Backups) CardAsked(actor fsm.Actor, id string) (card.Asked, error) {
 	return a, nil
 }
 
+func errSharedShare(k fsm.BackupCard) error {
+	return acts.Refuse("since a hand-over, the card of %s has the same share as another person's: "+
+		"choose the cards again first, without the former holder's", k.Holder)
+}
+
+// RegisterSpare registers the card that has answered AskCard for the holder of another, and returns it for AskCopy.
+func (b *Backups) RegisterSpare(ctx context.Context, actor fsm.Actor, answer []byte, original fsm.BackupCard) (fsm.BackupCard, error) {
+	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
+	if err != nil {
+		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(actor, err)
+	}
+
+	s := b.h.State()
+	spare := fsm.BackupCard{Point: point, Holder: r.Holder}
+	if k, known := cardsByCheck(s.Backup.Cards.Known)[spare.Check()]; known && (k.Holder != r.Holder || k.Check() == original.Check()) {
+		return spare, acts.Refuse("the card %s is already registered for %s: begin again with another card", k.Check(), k.Holder)
+	}
+	if err := b.checkPair(s, original, spare); err != nil {
+		return spare, err
+	}
+	return spare, b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, actor)
+}
+
 // AddSpare registers a spare for the card in the parameter of, and returns the spare's check value. answer is the spare's answer to
-// AskCard. If the original card opens the keys in backups, a new backup key is created, which the spare opens too. If lost is set, the
-// spare replaces the original.
+// AskCard. If the original card opens the keys in backups, a new backup key is created, so the spare opens only later backups. If lost
+// is set, the spare replaces the original. RegisterSpare is for an original that is present.
 func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, of fsm.BackupCard, lost bool) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
 	if err != nil {
@@ -42,8 +65,7 @@ func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, 
 		case k.Share > 0 && (!lost || k.Check() != of.Check()) && slices.ContainsFunc(cards.Known, func(other fsm.BackupCard) bool {
 			return other.Share == k.Share && other.Holder != k.Holder && (!lost || other.Check() != of.Check())
 		}): // each would get a share of their own
-			return "", acts.Refuse("since a hand-over, the card of %s has the same share as another person's: "+
-				"choose the cards again first, without the former holder's", k.Holder)
+			return "", errSharedShare(k)
 		case bytes.Equal(k.Point, point) && (k.Holder != of.Holder || k.Share > 0 || k.Check() == of.Check()):
 			return "", acts.Refuse("the card %s is already registered for %s: begin again with another card", check, k.Holder)
 		case k.Share > 0 && (!lost || k.Check() != of.Check()):
@@ -67,7 +89,7 @@ func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, 
 	return check, err
 }
 
-// ReviewSpare shows what the new backup key of AddSpare leads to, before anybody presents a card.
+// ReviewSpare shows what the new lock of AddSpare or CopyCard leads to, before anybody presents a card.
 func (b *Backups) ReviewSpare(ctx context.Context, actor fsm.Actor) error {
 	s := b.h.State()
 	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -36,6 +37,14 @@ type Card struct {
 	Holder string `json:"holder,omitempty"` // missing if the backup does not name the holder
 	Check  string `json:"check"`
 	Read   bool   `json:"read"`
+
+	Spares string `json:"spares,omitempty"` // the check values of the spare cards that can answer instead, for display
+}
+
+// HasRead reports whether a card of the request has no share left to give, because it or its spare has answered.
+func (c Cards) HasRead(a card.Asked, point []byte) bool {
+	shares := a.SharesOf(point)
+	return len(shares) > 0 && !slices.ContainsFunc(shares, func(i int) bool { return i >= len(c.Cards) || !c.Cards[i].Read })
 }
 
 // Left names the cards that can still be read.
@@ -58,15 +67,15 @@ type cardRound struct {
 	use   func(context.Context, *hsm.Opening) error // what GiveCard does with the backup key once it is open
 	end   *time.Timer
 
-	read   acts.Act // how each answer is authorized and recorded
-	unused []byte   // public key of the last card, if its answer did not open the keys: it is requested again
+	read   acts.Act     // how each answer is authorized and recorded
+	unused *card.Answer // the last answer, if it did not open the keys: its share is requested again
 }
 
 // askCards starts to open the key of a backup with smart cards.
 func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	m := b.file.Manifest
-	names := backups.HolderNames(b.lock, rs.h.State().Backup.Cards.Known)
+	names := holderNames(b.lock, rs.h.State().Backup)
 	if slices.Contains(names, "") { // the backup may be from a time with other cards, or from another cluster
 		then, err := backupState(b.file, code)
 		if err != nil {
@@ -86,6 +95,35 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 	return rs.collect(ctx, by, b.lock, card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}, names)
 }
 
+// holderNames returns the holder of each share of a lock, or "". A spare names the holder after its original was removed.
+func holderNames(lock hsm.Lock, b fsm.Backup) []string {
+	return backups.HolderNames(spares.Extend(lock, spares.Usable(b)), b.Cards.Known)
+}
+
+// withSpares adds to a lock the spare cards that the state, the request and the files of a guided restore name.
+func (rs *Restores) withSpares(ctx context.Context, lock hsm.Lock) (hsm.Lock, error) {
+	known := rs.h.State().Backup
+	var given []spares.Share
+	for _, f := range spares.Given(ctx) {
+		if _, held := spares.Held(lock, f.Shares[0].Point); held { // the backup is newer than the spare
+			continue
+		}
+		if err := f.Check(known); err != nil {
+			return lock, acts.Refusing(err)
+		}
+		if !slices.ContainsFunc(f.Shares, func(s spares.Share) bool { return s.Fits(lock) }) {
+			return lock, acts.Refuse("the file of the spare card %s has no share of this backup's key: continue without the file, and use other cards", f.Card())
+		}
+		given = append(given, f.Shares...)
+	}
+
+	kept, err := spares.Kept(rs.around.Dir)
+	if err != nil { // the other cards still work
+		rs.h.Log.Warn("the shares of some spare cards cannot be read: add their files to the restore again", "error", err)
+	}
+	return spares.Extend(lock, spares.Usable(known, given, kept)), nil
+}
+
 // A cardAsker says how a request for cards and each answer are authorized and recorded.
 type cardAsker struct {
 	actor           fsm.Actor
@@ -98,6 +136,10 @@ type cardAsker struct {
 func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q card.Request, names []string) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
+		return nil, err
+	}
+
+	if lock, err = rs.withSpares(ctx, lock); err != nil {
 		return nil, err
 	}
 
@@ -169,9 +211,10 @@ func (r *cardRound) view() *Cards {
 	v.Missing = max(1, r.round.Missing())
 	v.Text = r.round.Text()
 	v.Number = r.round.Number()
-	again, failed := r.round.Wants(r.unused)
 	for i, s := range r.lock.Shares {
-		v.Cards = append(v.Cards, Card{r.names[i], fsm.CardCheck(s.Holders[0].Point), r.round.Given(i) && (!failed || i != again)})
+		again := r.unused != nil && r.unused.Share == i
+		v.Cards = append(v.Cards, Card{Holder: r.names[i], Check: fsm.CardCheck(s.Holders[0].Point), Read: r.round.Given(i) && !again,
+			Spares: strings.Join(spares.Checks(s), " or ")})
 	}
 	return v
 }
@@ -222,15 +265,15 @@ func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, ope
 
 	act := r.read
 	which := "card " + fsm.CardCheck(answer.Point)
-	if share, wanted := r.round.Wants(answer.Point); wanted && r.names[share] != "" {
-		which += " of " + r.names[share]
+	if slices.Contains(r.round.SharesOf(answer.Point), answer.Share) && r.names[answer.Share] != "" {
+		which += " of " + r.names[answer.Share]
 	}
 
 	act.Detail = which + "; " + act.Detail
 	return rs.h.Acts.DoLocally(ctx, act, func() error {
 		opening, err := r.round.Take(ctx, text)
 		if opening != nil {
-			r.unused = answer.Point
+			r.unused = &answer
 		}
 		if err != nil {
 			return acts.Refusing(err)

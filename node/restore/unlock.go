@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/backups"
 )
 
 // An Unlocking is a use of a backup key for the domain of a slot.
@@ -58,7 +57,7 @@ func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, 
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
 	by := cardAsker{u.Actor, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
 	var err error
-	if r.cards, err = rs.collect(ctx, by, u.Lock, request, backups.HolderNames(u.Lock, s.Backup.Cards.Known)); err != nil {
+	if r.cards, err = rs.collect(ctx, by, u.Lock, request, holderNames(u.Lock, s.Backup)); err != nil {
 		return nil, err
 	}
 

@@ -1,8 +1,11 @@
 package apiserver
 
 import (
+	"net/http"
+
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -11,6 +14,9 @@ func cardRoutes() []route {
 		handle(api.CreateCardRequest, createCardRequest),
 		handle(api.AddCard, addCard),
 		handle(api.UseCards, useCards),
+		handle(api.CreateCardCopyRequest, createCardCopyRequest),
+		handle(api.CopyCard, copyCard),
+		handleFile(api.DownloadSpareFile, downloadSpareFile),
 		handle(api.SetCardHolder, setCardHolder),
 		handle(api.RemoveCard, removeCard),
 	}
@@ -27,6 +33,35 @@ func addCard(c *call, q api.CardAnswer) (backups.View, error) {
 
 func useCards(c *call, q api.UseCardsRequest) (backups.View, error) {
 	return c.backupStatus(c.m.Backups.Protect(c.ctx, c.actor, q.Need, q.Cards))
+}
+
+func createCardCopyRequest(c *call, q api.CardCopy) (backups.CardRequest, error) {
+	original, err := backups.FindCard(c.m.State(), q.Card)
+	if err != nil {
+		return backups.CardRequest{}, err
+	}
+
+	spare, err := backups.FindCard(c.m.State(), q.Spare)
+	if err != nil {
+		return backups.CardRequest{}, err
+	}
+
+	c.extendDeadline(httpserve.TransferTimeout)
+	return c.m.Backups.AskCopy(c.ctx, c.actor, original, spare, q.Locks...)
+}
+
+func copyCard(c *call, q api.CardAnswer) (backups.View, error) {
+	_, err := c.m.Backups.CopyCard(c.ctx, c.actor, []byte(q.Answer))
+	return c.backupStatus(err)
+}
+
+func downloadSpareFile(c *call, q api.SpareCardRef) error {
+	name, content, err := c.m.Backups.SpareFile(c.actor, q.Card)
+	if err != nil {
+		return err
+	}
+	httpserve.Attach(c.http, name)
+	return c.http.Blob(http.StatusOK, api.DownloadSpareFile.Produces, content)
 }
 
 func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {

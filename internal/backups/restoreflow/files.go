@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/acts"
@@ -133,10 +134,11 @@ func (s *fileSet) removeAll() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.known = nil
-	return errors.Join(os.RemoveAll(s.dir()), os.RemoveAll(restore.UploadedPath(s.dataDir)))
+	return errors.Join(os.RemoveAll(s.dir()), os.RemoveAll(restore.UploadedPath(s.dataDir)), spares.Forget(s.dataDir))
 }
 
-// Add verifies a backup as far as possible without the recovery code, and keeps it until the restore is finished.
+// Add verifies a backup as far as possible without the recovery code, and keeps it until the restore is finished. It also takes the
+// file of a spare card.
 func (f *Flow) Add(from io.Reader) (File, error) {
 	m, err := f.current()
 	if err != nil {
@@ -153,6 +155,14 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 	}
 	defer held.Close()
 
+	if content, is := spareFile(held, size); is {
+		var known fsm.Backup
+		if m != nil {
+			known = m.State().Backup
+		}
+		return f.addSpare(content, known)
+	}
+
 	b, err := backup.Read(held, size)
 	if err != nil {
 		return File{}, acts.Refusing(err)
@@ -162,6 +172,9 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 	}
 	defer f.changed()
 
+	if err := spares.Keep(f.node.Dir, spares.FromLater, spares.In(b.Manifest.Lock)); err != nil {
+		return File{}, fmt.Errorf("keeping the backup on this node: %w", err)
+	}
 	if err := f.files.store(digest.Sum(nil), io.NewSectionReader(held, 0, size)); err != nil {
 		return File{}, fmt.Errorf("keeping the backup on this node: %w", err)
 	}

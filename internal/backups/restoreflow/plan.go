@@ -1,7 +1,6 @@
 package restoreflow
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -12,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/restore"
 )
@@ -112,21 +110,6 @@ func (p *Plan) use(from *file) {
 	}
 }
 
-// needCards adds the holders of a backup key.
-func (p *Plan) needCards(lost *fsm.State, encoded []byte) {
-	lock, err := backups.ReadLock(encoded)
-	if err != nil { // the step that uses it reports this
-		return
-	}
-	names := backups.HolderNames(lock, lost.Backup.Cards.Known)
-	for i := range names {
-		names[i] = cmp.Or(names[i], "card "+fsm.CardCheck(lock.Shares[i].Holders[0].Point))
-	}
-	if cards := fmt.Sprintf("%d of %s", lock.Need, text.And(names)); !slices.Contains(p.Cards, cards) {
-		p.Cards = append(p.Cards, cards)
-	}
-}
-
 func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 	lost := base.State
 	used := map[*file]bool{}
@@ -172,7 +155,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		}
 
 		if slot.Domain.Sealed.Cards && !kept {
-			p.needCards(lost, slot.Domain.Sealed.Lock)
+			f.needCards(p, lost, slot.Domain.Sealed.Lock)
 		}
 		one.Gaps = missing.sentences()
 		p.Slots = append(p.Slots, one)
@@ -184,7 +167,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		}
 		p.use(from)
 		if from.Level == backup.LevelCards {
-			p.needCards(lost, from.Lock)
+			f.needCards(p, lost, from.Lock)
 		}
 	}
 }

@@ -19,6 +19,7 @@ var unexplored = map[string]string{
 	"It stores a certificate, and changes no key":                        "WriteCertificate",
 	"It concerns logins to the console, which the explorer does not try": "AddLoginCertificate RemoveFactor EndSessions UnlockPerson CreateFirstCode",
 
+	"The record has no spare cards":    "CreateCardCopyRequest CopyCard",
 	"The record has no other clusters": "AddTrust RemoveTrust",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +

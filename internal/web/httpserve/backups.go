@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
@@ -27,7 +28,7 @@ func OpenBackup(c echo.Context, m *node.Member, actor fsm.Actor) (restore.Opened
 	if err := f.read(c, m); err != nil {
 		return restore.Opened{}, err
 	}
-	return m.Restores.Open(c.Request().Context(), actor, f.file, f.size, f.code, f.slots...)
+	return m.Restores.Open(spares.WithFiles(c.Request().Context(), f.spares), actor, f.file, f.size, f.code, f.slots...)
 }
 
 // StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
@@ -38,7 +39,7 @@ func StartDrill(c echo.Context, m *node.Member, actor fsm.Actor) (*acts.Job, *re
 	if err := f.read(c, m); err != nil {
 		return nil, nil, err
 	}
-	return m.Restores.Drill(c.Request().Context(), actor, f.file, f.size, f.code, f.slots...)
+	return m.Restores.Drill(spares.WithFiles(c.Request().Context(), f.spares), actor, f.file, f.size, f.code, f.slots...)
 }
 
 // RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.
@@ -64,6 +65,7 @@ type backupForm struct {
 	stored string
 	code   []byte
 	slots  []string
+	spares []spares.File
 }
 
 // close clears the recovery code. Closing an uploaded or fetched file deletes it, because it has no name.
@@ -120,9 +122,31 @@ func (f *backupForm) readPart(m *node.Member, part *multipart.Part) (err error) 
 	case "slot":
 		text, err = readField(part)
 		f.slots = append(f.slots, string(text))
+	case "spare":
+		err = f.readSpare(part)
 	}
 
 	return err
+}
+
+// maxSpareFiles bounds the files of spare cards in one form.
+const maxSpareFiles = 32
+
+func (f *backupForm) readSpare(part *multipart.Part) error {
+	text, err := io.ReadAll(io.LimitReader(part, spares.MaxFile+1))
+	if err != nil || (len(text) == 0 && part.FileName() == "") { // browsers send this if no file was chosen
+		return err
+	}
+	if len(f.spares) == maxSpareFiles {
+		return httperr.Invalid("Choose only the files of the spare cards that take part.")
+	}
+
+	file, err := spares.Parse(text)
+	if err != nil {
+		return acts.Refusing(err)
+	}
+	f.spares = append(f.spares, file)
+	return nil
 }
 
 // readField reads a short field into a buffer that does not grow, so that a code leaves no copies.

@@ -25,10 +25,7 @@ func ForBackup(c *base.Call, r restore.Opened, path string, f *base.Form) *Promp
 	if err != nil {
 		return nil
 	}
-	read := func(point []byte) bool {
-		share, wanted := a.Wants(point)
-		return wanted && r.Cards.Cards[share].Read
-	}
+	read := func(point []byte) bool { return r.Cards.HasRead(a, point) }
 	return Complete(c, Prompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
 }
 

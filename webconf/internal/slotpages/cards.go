@@ -80,6 +80,12 @@ func showBackupCard(c *base.Call, f *base.Form) error {
 	}
 
 	step := cardprompt.Step{Title: "Register the card of " + a.Holder, Nav: base.CardsPath, Text: "Present the new card. Nothing on it is changed."}
+	button := "Register card"
+	if a.CopiesShares() {
+		step = copyStep(a)
+		button = "Copy to spare card"
+	}
+
 	path := base.CardsPath + "/requests/" + a.ID()
 	for _, as := range []string{spareOf, insteadOf} {
 		if of := c.QueryParam(as); of != "" {
@@ -88,7 +94,7 @@ func showBackupCard(c *base.Call, f *base.Form) error {
 		}
 	}
 
-	step.Prompt = cardprompt.Complete(c, cardprompt.Prompt{Asked: &a, Button: "Register card", Path: path, Back: base.CardsPath}, f)
+	step.Prompt = cardprompt.Complete(c, cardprompt.Prompt{Asked: &a, Button: button, Path: path, Back: base.CardsPath}, f)
 	return c.Show(step.Page(f))
 }
 
@@ -97,14 +103,22 @@ func addCard(c *base.Call) error {
 	of := cmp.Or(c.QueryParam(spareOf), c.QueryParam(insteadOf))
 	asked := func() (card.Asked, error) { return backupCardRequest(c) }
 	return cardprompt.Handle(c, asked, showBackupCard, func(answer []byte) error {
+		if a, err := asked(); err == nil && a.CopiesShares() {
+			return copyCard(c, answer)
+		}
 		if of == "" {
 			check, err := c.Member.Backups.AddCard(ctx, c.Actor, answer)
 			return cardRegistered(c, check, err)
 		}
+
 		old, err := backups.FindCard(c.Member.State(), of)
 		if err != nil {
 			return err
 		}
+		if c.QueryParam(spareOf) != "" && old.Share > 0 {
+			return registerSpare(c, answer, old)
+		}
+
 		check, err := c.Member.Backups.AddSpare(ctx, c.Actor, answer, old, c.QueryParam(spareOf) == "")
 		if err != nil || old.Share == 0 { // a card without a share opens no backup, so there is no change to finish
 			return cardRegistered(c, check, err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -21,6 +22,9 @@ type cardView struct {
 	custody.Card
 	Path string
 	Own  bool // the card is registered for the user's account
+
+	HasFile    bool // it is a spare for backups, to which shares were copied
+	Unfinished bool // steps of the last change of the cards are left
 }
 
 func findCard(c *base.Call) (custody.Card, error) {
@@ -28,12 +32,21 @@ func findCard(c *base.Call) (custody.Card, error) {
 }
 
 func cardPage(c *base.Call, k custody.Card) error {
-	return c.Show(CardPageOf(k, c.Actor.Name))
+	v := newCardView(k, c.Actor.Name)
+	_, v.HasFile = spares.FileOf(c.Member.State(), fsm.BackupCard{Point: k.Point})
+	v.Unfinished = v.HasFile && c.Look().BackupChange().Open()
+	return c.Show(v.page())
 }
 
 // CardPageOf returns the page of a smart card.
-func CardPageOf(k custody.Card, account string) base.Page {
-	return base.Page{Name: "onecard", Title: "Card " + k.Check, Nav: base.CardsPath, Live: true, Data: cardView{k, paths.Card(k.Check), k.Custodian == account}}
+func CardPageOf(k custody.Card, account string) base.Page { return newCardView(k, account).page() }
+
+func newCardView(k custody.Card, account string) cardView {
+	return cardView{Card: k, Path: paths.Card(k.Check), Own: k.Custodian == account}
+}
+
+func (v cardView) page() base.Page {
+	return base.Page{Name: "onecard", Title: "Card " + v.Check, Nav: base.CardsPath, Live: true, Data: v}
 }
 
 // cardDialogs holds the forms for a card, by the last segment of their path.
@@ -156,7 +169,9 @@ func spareDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Register a spare card for backups", Guide: "custodians-and-cards#register-a-spare-card", Button: "Continue",
 		Text: []string{"Only the spare is needed. Both cards together count as one person: " + k.Holder + "."}}
 	if k.Backups {
-		d.Text = append(d.Text, "A new backup key is created for all cards. Older backups do not open with the spare.")
+		d.Text = []string{"Present the spare, and then this card, which copies its shares to it. Both cards together count as one person: " + k.Holder + ".",
+			"The spare then opens the same backups and key domains as this card. For backups from an earlier choice of cards, " +
+				"one of them must be in a destination of this node."}
 	}
 	return d, forBackups(k)
 }
@@ -187,6 +202,9 @@ func requestSpare(as string) func(*base.Call) error {
 		k, err := findCard(c)
 		if err == nil {
 			err = forBackups(k)
+		}
+		if err == nil && k.Backups && as == spareOf {
+			err = c.Member.Backups.CheckCopy(k.Point)
 		}
 		if err == nil && k.Backups {
 			err = c.Member.Backups.ReviewSpare(c.Request().Context(), c.Actor)

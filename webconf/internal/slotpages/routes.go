@@ -110,6 +110,7 @@ func cardRoutes() []base.Route {
 		base.Post("/cards/:card/hand-over", fsm.MayManageCodes, base.WithObject(findCard, requestHandOver)),
 		base.Get("/cards/:card/spare", fsm.MayManageBackups, cardDialogPage("spare")),
 		base.Post("/cards/:card/spare", fsm.MayManageBackups, requestSpare(spareOf)).Confirms(review.Access),
+		base.Get("/cards/:card/file", fsm.MayManageBackups, downloadSpareFile),
 		base.Get("/cards/:card/replace", fsm.MayManageBackups, cardDialogPage("replace")),
 		base.Post("/cards/:card/replace", fsm.MayManageBackups, requestSpare(insteadOf)).Confirms(review.Access),
 	}

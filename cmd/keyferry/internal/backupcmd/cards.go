@@ -21,7 +21,7 @@ func backupCards(a *base.App) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  base.Call(a, api.GetBackupStatus, nil, func(v backups.View, row func(...any)) { cardsTable(v.Cards, row) }),
 	}
-	c.AddCommand(cardsAdd(a), cardsUse(a), cardsHolder(a), cardsRemove(a))
+	c.AddCommand(cardsAdd(a), cardsUse(a), cardsCopy(a), cardsDownload(a), cardsHolder(a), cardsRemove(a))
 	return c
 }
 

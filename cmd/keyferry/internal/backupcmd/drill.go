@@ -20,7 +20,7 @@ import (
 
 func backupDrill(a *base.App) *cobra.Command {
 	var place, result string
-	var slots []string
+	var slots, sparePaths []string
 	var cards slotcmd.CardFlags
 	var here bool
 	c := &cobra.Command{
@@ -39,6 +39,11 @@ The exit status is 0 only if no key in the backup has failed. Keys that are not 
 the drill incomplete; they are listed with the reason, and with the backup that contains them.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			spareFiles, err := readSpareFiles(sparePaths)
+			if err != nil {
+				return err
+			}
+
 			cl := a.Client()
 			source, err := drillSource(c.Context(), a, cl, args, place, slots)
 			if err != nil {
@@ -54,7 +59,9 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 
 			var begun api.StartDrillResponse
 			if err := withReadable(a, source, func(s base.BackupSource) (err error) {
-				begun, err = api.StartDrill.Call(c.Context(), cl, s.Form(code[0], slots))
+				form := s.Form(code[0], slots)
+				form.Spares = spareFiles
+				begun, err = api.StartDrill.Call(c.Context(), cl, form)
 				return err
 			}); err != nil {
 				return err
@@ -78,6 +85,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 	c.Flags().StringArrayVar(&slots, "slot", nil, "only keys of the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&here, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	cards.AddModuleFlag(c)
+	addSpareFileFlag(c, &sparePaths)
 	c.Flags().StringVar(&result, "result-file", "", "write the signed result to this `file`, for \"keyferry sync verify\"")
 	return c
 }

@@ -56,7 +56,7 @@ All other accounts are disabled until a security officer enables them, and clien
 
 // restoreFlags holds the flags that select the keys to restore.
 type restoreFlags struct {
-	slots, keys                            []string
+	slots, keys, spareFiles                []string
 	from                                   string // destination at which the node stores the backup
 	all, dryRun, deleted, destroyed, other bool   // all is --all-slots, and other is --other-cluster
 	outdated, uploaded, reader             bool
@@ -78,6 +78,8 @@ func (q *restoreFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	c.Flags().BoolVar(&q.uploaded, "uploaded", false, "restore keys from the backup from which this node has restored the cluster, instead of FILE")
 	q.cards.AddModuleFlag(c)
+	addSpareFileFlag(c, &q.spareFiles)
+	c.MarkFlagsMutuallyExclusive("spare-file", "as")
 	c.MarkFlagsMutuallyExclusive("uploaded", "from")
 	c.MarkFlagsMutuallyExclusive("uploaded", "as")
 	c.MarkFlagsMutuallyExclusive("slot", "all-slots", "as")

@@ -19,6 +19,11 @@ import (
 )
 
 func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q restoreFlags) error {
+	spareFiles, err := readSpareFiles(q.spareFiles)
+	if err != nil {
+		return err
+	}
+
 	code, err := a.Secrets("Recovery code")
 	if err != nil {
 		return err
@@ -26,7 +31,9 @@ func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q
 	defer clear(code[0])
 
 	cl := a.Client()
-	open, err := api.OpenBackup.Call(ctx, cl, from.Form(code[0], q.slots))
+	form := from.Form(code[0], q.slots)
+	form.Spares = spareFiles
+	open, err := api.OpenBackup.Call(ctx, cl, form)
 	if err != nil {
 		return err
 	}

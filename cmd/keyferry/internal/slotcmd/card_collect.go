@@ -31,6 +31,10 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 		say("Cluster %s asks to register this card for the custodian %s.", r.Cluster, r.Custodian)
 	case r.Do == card.Register:
 		say("Cluster %s asks to register this card for %s.", r.Cluster, r.Holder)
+	case r.CopiesShares():
+		say("Cluster %s asks this card to copy its shares of %s to the card %s, as a spare of %s.",
+			r.Cluster, base.Count(len(r.Originals), "backup key"), card.Check(r.Spare), r.Holder)
+		say("Answer only if \"keyferry card list\" shows that check value for your own spare: that card can then open backups in your place, for good.")
 	case r.Do == card.Give:
 		if r.Spare != nil {
 			say("Cluster %s asks this card to agree that %s becomes a spare card of %s.", r.Cluster, card.Check(r.Spare), r.Custodian)
@@ -259,8 +263,10 @@ func nextAnswer(a *base.App, q CardFlags, asked card.Asked, open restore.Opened,
 		return string(text), err
 	}
 	read := map[string]bool{}
-	for _, k := range open.Cards.Cards {
-		read[k.Check] = k.Read
+	for _, share := range asked.Lock.Shares {
+		for _, h := range share.Holders {
+			read[card.Check(h.Point)] = open.Cards.HasRead(asked, h.Point)
+		}
 	}
 	return awaitAnswer(a, q, asked, read)
 }

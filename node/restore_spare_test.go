@@ -1,0 +1,171 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"crypto/ecdh"
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/backups/spares"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+func checkOf(k *ecdh.PrivateKey) string { return fsm.CardCheck(k.PublicKey().Bytes()) }
+
+// spareCardOf registers a spare for a card, and returns it with its file.
+func spareCardOf(t *testing.T, m *Member, key *ecdh.PrivateKey, locks ...[]byte) (*ecdh.PrivateKey, []byte) {
+	t.Helper()
+	ctx := t.Context()
+	spareKey := need(ecdh.P384().GenerateKey(rand.Reader))(t)
+	original := need(backups.FindCard(m.State(), checkOf(key)))(t)
+	asked := need(m.Backups.AskCard(console, original.Holder))(t)
+	spare := need(m.Backups.RegisterSpare(ctx, console, cardAnswers(t, asked.Text, spareKey), original))(t)
+	asked = need(m.Backups.AskCopy(ctx, console, original, spare, locks...))(t)
+	need(m.Backups.CopyCard(ctx, console, cardAnswers(t, asked.Text, key)))(t)
+
+	_, file, err := m.Backups.SpareFile(console, spare.Check())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return spareKey, file
+}
+
+func giveCards(t *testing.T, m *Member, r restore.Opened, keys ...*ecdh.PrivateKey) {
+	t.Helper()
+	for _, key := range keys {
+		r = need(m.Restores.GiveCard(t.Context(), console, r.ID, cardAnswers(t, r.Cards.Text, key)))(t)
+	}
+	if r.Cards.Missing > 0 {
+		t.Fatalf("cards are missing: %+v", r.Cards)
+	}
+}
+
+// TestSpareCardOpensOlderBackups: a spare opens a key domain and the backups of two backup keys, until it is removed.
+func TestSpareCardOpensOlderBackups(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	ctx := t.Context()
+	code := recoveryCode(t, m)
+	newDomain(t, m)
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newKey(t, m, "demo", ecKey("ca"))
+	cards := requireCards(t, m)
+	anna := cards[0]
+	bob := cards[1]
+	hold(t, m, domains.Relock, code)
+
+	choose := func(names ...string) {
+		t.Helper()
+		if err := m.Backups.Protect(ctx, console, 2, names); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	openWith := func(ctx context.Context, file []byte) (restore.Opened, error) {
+		return m.Restores.Open(ctx, console, bytes.NewReader(file), int64(len(file)), []byte(code), "demo")
+	}
+
+	choose("Anna", "Bob") // the domain keeps the first backup key
+	downloadedOnly := backupOf(t, m)
+	choose("Anna", "Bob")
+	last := backupOf(t, m)
+	spare, file := spareCardOf(t, m, anna, need(backup.Peek(bytes.NewReader(downloadedOnly), int64(len(downloadedOnly))))(t).Lock)
+
+	giveCards(t, m, need(openWith(ctx, downloadedOnly))(t), spare, bob)
+	r := need(openWith(ctx, last))(t)
+	need(m.Restores.GiveCard(ctx, console, r.ID, cardAnswers(t, r.Cards.Text, spare)))(t)
+	if _, err := m.Restores.GiveCard(ctx, console, r.ID, cardAnswers(t, r.Cards.Text, anna)); !acts.IsRefusal(err) {
+		t.Fatalf("the original after its spare: %v", err)
+	}
+	giveCards(t, m, r, bob)
+
+	giveCards(t, m, *hold(t, m, domains.Relock, code).Cards, spare, bob)
+	if !m.State().Slots[vault].Domain.Opens(m.State().Backup) {
+		t.Error("the domain was not relocked")
+	}
+
+	choose(checkOf(spare), "Bob") // the original is lost
+	giveCards(t, m, need(openWith(ctx, last))(t), bob, spare)
+
+	choose(checkOf(anna), "Bob")
+	if r := need(openWith(ctx, last))(t); r.Cards.Cards[0].Spares != "" {
+		t.Errorf("the removed spare is asked for: %+v", r.Cards)
+	}
+
+	withFile := spares.WithFiles(ctx, []spares.File{need(spares.Parse(file))(t)})
+	if _, err := openWith(withFile, last); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "was removed") {
+		t.Errorf("the file of the removed spare: %v", err)
+	}
+	if left := spares.In(m.State().Backup.Cards.Lock); len(left) > 0 {
+		t.Errorf("new backups have %d shares for the removed spare", len(left))
+	}
+}
+
+// TestSpareCardAfterTheLossOfAll: only a backup from before the spare is left, and the file that was kept with the card. Forged files
+// block neither the spare nor Bob.
+func TestSpareCardAfterTheLossOfAll(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	ctx := t.Context()
+	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newKey(t, m, "demo", ecKey("ca"))
+	if err := m.Keys.Look(ctx, "demo"); err != nil {
+		t.Fatal(err)
+	}
+
+	_, code := saved(t, m)
+	cards := requireCards(t, m)
+	older := backupOf(t, m)
+	spare, file := spareCardOf(t, m, cards[0])
+	stopAll(m)
+
+	n := open(t, testConfig(t, t.TempDir(), "node1"))
+	flow := n.RestoreFlow()
+	for _, forge := range []func(*spares.Share){
+		func(s *spares.Share) { s.Wrapped[0]++ },
+		func(s *spares.Share) { s.Number = 1 },
+		func(s *spares.Share) {
+			s.Point = cards[1].PublicKey().Bytes()
+			s.Ephemeral = s.Point
+		},
+	} {
+		forged := need(spares.Parse(file))(t)
+		forge(&forged.Shares[0])
+		need(flow.Add(bytes.NewReader(need(forged.Encode())(t))))(t)
+	}
+
+	need(flow.Add(bytes.NewReader(older)))(t)
+	need(flow.Add(bytes.NewReader(file)))(t)
+	if err := flow.Unlock(console, []byte(code)); err != nil {
+		t.Fatal(err)
+	}
+	if p := need(flow.View(ctx, console))(t).Plan; len(p.Cards) != 1 || !strings.Contains(p.Cards[0], "Anna (or the spare card "+checkOf(spare)) {
+		t.Errorf("the plan needs %q", p.Cards)
+	}
+
+	if err := n.Restore(ctx, console, []byte(code), anna); err != nil {
+		t.Fatal(err)
+	}
+	if err := flow.Continue(console, restoreflow.Answers{}); err != nil {
+		t.Fatal(err)
+	}
+
+	var v restoreflow.View
+	nodetest.Eventually(t, "the flow asks for cards", func() bool {
+		v, _ = flow.View(ctx, console)
+		return v.Cards != nil
+	})
+
+	m = need(n.Member())(t)
+	giveCards(t, m, *v.Cards, cards[1], spare)
+	nodetest.Eventually(t, "the key is back", func() bool { return len(m.State().Keys["demo"]["node1"].Keys) == 1 })
+}

@@ -1,0 +1,53 @@
+package slotpages
+
+import (
+	"net/http"
+
+	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A spare for backups takes two steps: the spare is registered, and then its original copies its shares to it.
+
+// registerSpare accepts the spare's answer, and leads to the request for the original.
+func registerSpare(c *base.Call, answer []byte, original fsm.BackupCard) error {
+	ctx := c.Request().Context()
+	spare, err := c.Member.Backups.RegisterSpare(ctx, c.Actor, answer, original)
+	if err != nil {
+		return err
+	}
+
+	r, err := c.Member.Backups.AskCopy(ctx, c.Actor, original, spare)
+	if err != nil {
+		return err
+	}
+	return c.SeeOther(backupCardPath(r))
+}
+
+func copyStep(a card.Asked) cardprompt.Step {
+	return cardprompt.Step{Title: "Copy the card of " + a.Holder, Nav: base.CardsPath, Guide: "custodians-and-cards#register-a-spare-card",
+		Text: "Now present the original card " + card.Check(a.Cards[0]) + ". It copies its shares to the spare card " + card.Check(a.Spare) +
+			", which you can put away."}
+}
+
+// copyCard accepts the original's answer.
+func copyCard(c *base.Call, answer []byte) error {
+	spare, err := c.Member.Backups.CopyCard(c.Request().Context(), c.Actor, answer)
+	if err != nil {
+		return err
+	}
+	return c.Done(paths.Card(spare.Check()), "The spare card now opens the backups that its original opens. Download its file, and finish the change.")
+}
+
+func downloadSpareFile(c *base.Call) error {
+	name, content, err := c.Member.Backups.SpareFile(c.Actor, c.Param("card"))
+	if err != nil {
+		return err
+	}
+	httpserve.Attach(c, name)
+	return c.Blob(http.StatusOK, "application/json", content)
+}
