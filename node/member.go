@@ -188,7 +188,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	}
 	n.recordName(rec)
 	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
-		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals})
+		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Peers: m.Forward})
 	m.ready.Store(true)
 	m.run()
 	n.mu.Lock()

@@ -18,6 +18,7 @@ func forwardDeps(m *Member) forward.Deps {
 	return forward.Deps{
 		Client: m.Peers.Client, PeerOf: cluster.PeerOf, Seen: m.Peers.Seen,
 		Console: &m.node.console, API: &m.node.api, Refuses: func() bool { return m.node.currentConfig().RefuseForwarded },
+		Restore: m.node.RestoreFlow().Serve,
 		Sealing: m.Identity.Sealing, Signer: m.Identity.Signer,
 		IdentityKey: func(node string) (*ecdsa.PublicKey, error) { return m.IdentityKey(node, "") },
 	}

@@ -36,6 +36,7 @@ func flowPages(text string) []base.Page {
 	for _, need := range []restoreflow.Need{restoreflow.NewCode, restoreflow.Code, restoreflow.Module, restoreflow.Files, restoreflow.Person} {
 		v.Steps = append(v.Steps, restoreflow.Step{Slot: text, State: restoreflow.Waiting, Need: need, Outdated: true, Text: text, Problems: []string{text}})
 	}
+	v.Nodes = []restoreflow.NodeView{{Node: "node2", State: restoreflow.Waiting, Joined: true, Problem: text, Steps: v.Steps}, {Node: "node3"}}
 	return []base.Page{done, backuppages.FlowPageOf(backuppages.NewFlowView(v, []string{text}), nil)}
 }
 
@@ -184,6 +185,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 	v.press("main", "Log in")
 	v.inspect("restore-slots")
 	v.chooseCodes()
+	evaluate[bool](c, `[...document.getElementsByName("include")].every(e => !(e.checked = false))`) // each node gets its codes on its own page
 	v.press("main", "Continue restore")
 	v.open(paths.Checklist) // the page is not needed
 	a.rests(t, 7)
@@ -205,13 +207,18 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		succeeds(t, err)
 		nodes = append(nodes, n)
 		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == fsm.Connected })
-		v.open(paths.Checklist)
+		v.open(base.RestoreFlowPath)
 		v.press("main", "Continue on "+name)
 		v.chooseCodes()
 		v.fill("flow-recovery", code) // for the key domain
 		v.press("main", "Continue restore")
 		v.open(paths.Checklist)
 		n.rests(t, 7)
+		a.loggedIn(t).post(paths.On(name, base.RestoreFlowPath), "others", "yes", "include", "node1").wants(t, http.StatusSeeOther)
+		if flow, err := n.Node().RestoreFlow().View(t.Context(), root); err != nil || flow.Leads {
+			t.Errorf("a forwarded form has decided who gets the codes of %s: %v", name, err)
+		}
+
 		a.giveShares(t)
 		n.rests(t, 8)
 	}

@@ -155,21 +155,23 @@ type ChooseHistoryRequest struct {
 	History string `json:"history"` // its ID in the plan, or the name of the backup to restore; required
 }
 
-// GetRestore returns how far the restore of a cluster has come on this node. The error is not_found if
-// the node is in a cluster without an open restore.
+// GetRestore returns how far the restore of a cluster has come on this node, and in "nodes" on the others.
+// The error is not_found if the node is in a cluster without an open restore.
 var GetRestore = declare[restoreflow.View](Spec{
 	Name: "GetRestore", Summary: "Get the progress of a restore",
 	Method: get, Path: "/restore/progress", May: fsm.MayCreateCluster, Always: true,
 }, None{})
 
 // ContinueRestore lets a node of a restored cluster create its tokens, join key domains and import keys
-// in the background. Steps that have failed are tried once more.
+// in the background. Steps that have failed are tried once more. With "others", it does the same for
+// the nodes named there, and keeps the codes until those have joined and have their keys.
 var ContinueRestore = declare[restoreflow.View](Spec{
 	Name: "ContinueRestore", Summary: "Restore the slots and keys of this node",
 	Method: post, Path: "/restore/progress", May: fsm.MayManageSlots,
 }, restoreflow.Answers{Module: "softhsm"})
 
 // StopRestore makes the node forget the codes of a restore, and start no further step. It keeps the files.
+// The other nodes of the same flow stop too: within two minutes, if they cannot be reached.
 var StopRestore = declare[None](Spec{
 	Name: "StopRestore", Summary: "Stop a restore, and forget its codes",
 	Method: del, Path: "/restore/progress", May: fsm.MayCreateCluster, Always: true,

@@ -99,10 +99,8 @@ func admitForwarded(c *call, op *api.Operation) error {
 		return c.notMember
 	case c.http.Param(onParam) != "":
 		return httperr.Invalid("a call is passed on only once: name one node")
-	case caller.Kind == fsm.ByConsole: // root of that node is not root of this one
-		const maxName = 64
-		name := caller.Name + "@" + in.From
-		*caller = fsm.Actor{Kind: fsm.ByConsole, Name: name[max(0, len(name)-maxName):]}
+	case caller.Kind == fsm.ByConsole:
+		*caller = forward.CallerFrom(in.From, *caller)
 	case caller.Kind != fsm.ByAccount || caller.Token == "":
 		return httperr.New(http.StatusForbidden, api.Denied, "only the command line and API tokens can call through another node")
 	}

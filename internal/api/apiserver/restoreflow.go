@@ -24,7 +24,10 @@ func restoreFlowRoutes() []route {
 		handle(api.ContinueRestore, func(c *call, q restoreflow.Answers) (restoreflow.View, error) {
 			return c.restoreProgress(c.cfg.Node.RestoreFlow().Continue(c.actor, q))
 		}),
-		handle(api.StopRestore, func(c *call, q api.None) (api.None, error) { c.cfg.Node.RestoreFlow().Stop(); return q, nil }),
+		handle(api.StopRestore, func(c *call, q api.None) (api.None, error) {
+			c.cfg.Node.RestoreFlow().StopEverywhere(c.ctx)
+			return q, nil
+		}),
 	}
 }
 
@@ -32,7 +35,7 @@ func restoreFlowRoutes() []route {
 func (c *call) restoreProgress(err error) (v restoreflow.View, _ error) {
 	if err == nil {
 		c.extendDeadline(httpserve.TransferTimeout)
-		v, err = c.cfg.Node.RestoreFlow().View(c.ctx, c.actor)
+		v, err = c.cfg.Node.RestoreFlow().Overview(c.ctx, c.actor)
 	}
 	return v, httperr.Expose(err)
 }

@@ -37,8 +37,9 @@ type Flow struct {
 	mu      sync.Mutex
 	member  *Member // nil until the node belongs to a cluster
 	session session
-	busy    []Step // what is running now
-	started int    // counts the steps that have begun
+	stopped *leader // the last one whose flow a person has stopped here
+	busy    []Step  // what is running now
+	started int     // counts the steps that have begun
 
 	adding int       // the files that are arriving
 	added  time.Time // when the last one has arrived
@@ -63,6 +64,7 @@ type Member struct {
 	Backups   *backups.Backups
 	Restores  *restore.Restores
 	Approvals *approvals.Approvals
+	Peers     Peers
 }
 
 // A session holds what people have entered. It exists only in memory.
@@ -81,6 +83,9 @@ type session struct {
 
 	attempts map[task]attempt
 	open     *opening
+
+	lead   *lead   // nil unless a person has decided about the other nodes
+	leader *leader // nil unless the flow of another node gives the answers
 }
 
 // New returns the flow of a node.
@@ -120,19 +125,44 @@ func (f *Flow) begin() *session {
 }
 
 // Stop forgets all codes, and starts no further step. The files stay.
-func (f *Flow) Stop() {
+func (f *Flow) Stop() { f.stopIf(func(*session) bool { return true }) }
+
+// stopIf is Stop if the session meets a condition.
+func (f *Flow) stopIf(meets func(*session) bool) {
 	f.mu.Lock()
+	if !meets(&f.session) {
+		f.mu.Unlock()
+		return
+	}
+
 	if f.session.end != nil {
 		f.session.end.Stop()
 	}
-	for _, code := range f.session.codes {
-		code.Clear()
-	}
-	f.session.clearSlotCodes()
+	f.session.leave()
+	f.session.dropLead()
+	f.session.clearCodes()
 	f.session = session{}
 	f.mu.Unlock()
+
 	f.node.Upload.Forget()
 	f.changed()
+}
+
+func (s *session) clearCodes() {
+	for digest := range s.codes {
+		s.forgetCode(digest)
+	}
+	s.clearSlotCodes()
+}
+
+func (s *session) forgetCode(digest string) {
+	if code := s.codes[digest]; code != nil {
+		code.Clear()
+	}
+	delete(s.codes, digest)
+	if s.leader != nil {
+		s.leader.lent = slices.DeleteFunc(slices.Clone(s.leader.lent), func(lent string) bool { return lent == digest })
+	}
 }
 
 func (s *session) clearSlotCodes() {
@@ -161,10 +191,7 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	}
 
 	if m != nil {
-		needed = append(needed, m.State().Backup.Code.Digest())
-		for _, slot := range m.State().Slots {
-			needed = append(needed, slot.Domain.Sealed.Code)
-		}
+		needed = append(needed, neededCodes(m.State())...)
 	} else if len(list) == 0 {
 		return acts.Refuse("this node has no backups yet: give it the files first")
 	}
@@ -178,25 +205,40 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	return restore.RefuseCode(err.Error())
 }
 
-func (f *Flow) keepCode(typed []byte, needed []string) error {
-	code, err := backup.ParseCode(typed)
-	if err != nil {
-		return err
+// neededCodes returns the digests of the recovery codes of a cluster and its key domains.
+func neededCodes(s *fsm.State) []string {
+	needed := []string{s.Backup.Code.Digest()}
+	for _, slot := range s.Slots {
+		needed = append(needed, slot.Domain.Sealed.Code)
+	}
+	return needed
+}
+
+// parseCode returns a recovery code that has one of the needed digests.
+func parseCode(typed []byte, needed []string) (digest string, code *backup.Code, err error) {
+	if code, err = backup.ParseCode(typed); err != nil {
+		return "", nil, err
 	}
 
 	public, err := code.Public()
-	digest := backup.Digest(public)
+	digest = backup.Digest(public)
 	if err != nil || !slices.Contains(needed, digest) {
 		code.Clear()
-		return cmp.Or(err, backup.ErrCode)
+		return "", nil, cmp.Or(err, backup.ErrCode)
+	}
+	return digest, code, nil
+}
+
+func (f *Flow) keepCode(typed []byte, needed []string) error {
+	digest, code, err := parseCode(typed, needed)
+	if err != nil {
+		return err
 	}
 	defer f.changed()
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if earlier := f.begin().codes[digest]; earlier != nil {
-		earlier.Clear()
-	}
+	f.begin().forgetCode(digest)
 	f.session.codes[digest] = code
 	return nil
 }
@@ -224,6 +266,8 @@ type Answers struct {
 	Outdated bool       `json:"outdated,omitempty"` // restore keys with earlier names or certificates, if no file has the current ones
 
 	OtherKeys bool `json:"other_keys,omitempty"` // also restore the keys that only another history has
+
+	Others *Others `json:"others,omitempty"` // without it, an earlier decision of the same person stays; otherwise no code leaves this node
 }
 
 // A SlotCode is the authentication code of this node's token in a slot.
@@ -247,19 +291,37 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 	if err := fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
 		return err
 	}
-
-	if r := f.newRound(m); r.open != nil {
-		if _, ended := m.Restores.Opened(r.actor, r.open.id); ended != nil {
-			r.update((*session).dropOpening)
-		}
+	if err := a.Others.check(m.State()); err != nil {
+		return err
 	}
+
+	f.dropEndedOpening(m)
 	defer f.changed()
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.begin()
+	s.leave()
+	s.proceed(actor, a)
+	s.enterSlotCodes(a.Codes)
+	s.decide(m.State(), m.Name(), a)
+	return nil
+}
+
+// dropEndedOpening lets the steps ask for smart cards again if their request has ended.
+func (f *Flow) dropEndedOpening(m *Member) {
+	if r := f.newRound(m); r.open != nil {
+		if _, ended := m.Restores.Opened(r.actor, r.open.id); ended != nil {
+			r.update((*session).dropOpening)
+		}
+	}
+}
+
+// proceed makes the session act for a person, and repeat what has failed.
+func (s *session) proceed(actor fsm.Actor, a Answers) {
 	if s.actor != actor { // nobody acts on the answers of another
 		s.clearSlotCodes()
+		s.dropLead()
 		s.actor = actor
 		s.module = ""
 		s.outdated = false
@@ -267,16 +329,17 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 		s.open = nil
 	}
 
-	for _, c := range a.Codes {
-		clear(s.slotCodes[c.Slot])
-		s.slotCodes[c.Slot] = c.Code
-	}
-
 	s.module = cmp.Or(a.Module, s.module)
 	s.outdated = s.outdated || a.Outdated
 	s.otherKeys = s.otherKeys || a.OtherKeys
 	s.attempts = map[task]attempt{}
-	return nil
+}
+
+func (s *session) enterSlotCodes(codes []SlotCode) {
+	for _, c := range codes {
+		clear(s.slotCodes[c.Slot])
+		s.slotCodes[c.Slot] = c.Code
+	}
 }
 
 // changed discards the plan and wakes Run, after files, codes or answers have changed.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -64,6 +65,7 @@ func (f *Flow) newRound(m *Member) *round {
 	r := &round{f: f, m: m, session: f.session, busy: f.busy, unlocked: len(f.session.codes) > 0, entered: slices.Collect(maps.Keys(f.session.slotCodes))}
 	r.codes = nil
 	r.slotCodes = nil
+	r.lead = r.lead.withoutCodes()
 	r.attempts = maps.Clone(r.attempts)
 	r.started = f.started
 	if m != nil {
@@ -91,6 +93,12 @@ func (f *Flow) Run(ctx context.Context) {
 	f.mu.Lock()
 	m := f.member
 	f.mu.Unlock()
+
+	var leading sync.WaitGroup
+	defer leading.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	leading.Go(func() { f.leadOthers(ctx, m) })
 
 	for ctx.Err() == nil {
 		if s := m.State(); s.Nodes[m.Name()].Status == fsm.Connected && !s.Unfinished() {
@@ -124,7 +132,7 @@ func (r *round) advance(ctx context.Context) bool {
 
 	v := View{Restored: true, Steps: r.steps(ctx, list)}
 	if v.Complete() {
-		r.f.Stop()
+		r.finish()
 		return false
 	}
 
@@ -142,6 +150,16 @@ func (r *round) advance(ctx context.Context) bool {
 	}
 	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.from != first.from })
 	return r.work(steps, func() { r.importKeys(ctx, steps) })
+}
+
+// finish forgets the codes once this node has all keys. A leader keeps them for the other nodes, and ends the flow for all.
+func (r *round) finish() {
+	r.update(func(s *session) {
+		if s.leader != nil {
+			s.clearCodes()
+		}
+	})
+	r.f.stopIf(func(s *session) bool { return s.lead == nil && s.leader == nil })
 }
 
 // order puts new tokens first, because they restart the module. Imports follow the other steps, so that a file is opened once for all

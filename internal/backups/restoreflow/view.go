@@ -21,6 +21,10 @@ type View struct {
 	By       fsm.Actor       `json:"by,omitzero"`     // in whose name it continues automatically
 	Steps    []Step          `json:"steps"`           // the next one for each slot
 	Cards    *restore.Opened `json:"cards,omitempty"` // it waits for smart cards: give their answers to this opened backup
+
+	Nodes []NodeView `json:"nodes,omitempty"`  // the other members, and the nodes that are still expected
+	Leads bool       `json:"leads,omitempty"`  // a person has decided here which of them get codes
+	LedBy string     `json:"led_by,omitempty"` // the node whose flow gives this one its codes
 }
 
 // A Step is the next thing to do for this node's token in a slot.
@@ -69,7 +73,7 @@ const (
 )
 
 // Need is what a step waits for: "recovery-code", "new-code", "code", "module", "account", "approval", "cards", "files",
-// "decision" or "person".
+// "decision", "person" or, on another node, "visit".
 type Need string
 
 // What a step can wait for.
@@ -84,6 +88,7 @@ const (
 	Files        Need = "files"
 	Decision     Need = "decision" // whether to restore the keys that only another history has
 	Person       Need = "person"   // who takes the action outside the flow
+	Visit        Need = "visit"    // by a person, who continues the restore on the step's node
 )
 
 // Count returns the number of steps in a state.
@@ -99,13 +104,38 @@ func (v View) Count(state State) (n int) {
 // Complete reports whether each token of this node has its keys.
 func (v View) Complete() bool { return v.Restored && v.Count(Done) == len(v.Steps) }
 
-// Needs reports whether a step waits for something.
+// AllSteps returns the steps of this node and of the others.
+func (v View) AllSteps() []Step {
+	steps := slices.Clone(v.Steps)
+	for _, n := range v.Nodes {
+		steps = append(steps, n.Steps...)
+	}
+	return steps
+}
+
+// Needs reports whether a step of this node waits for something.
 func (v View) Needs(n Need) bool {
 	return slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Need == n })
 }
 
 // View returns the progress, without the slots that an actor does not see. It has the files also if there can be no plan for them.
 func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
+	v, err := f.wholeView(ctx, actor)
+	if v.Restored {
+		f.mu.Lock()
+		m := f.member
+		f.mu.Unlock()
+		v.Steps = seenSteps(m.State(), actor, v.Steps)
+	}
+	return v, err
+}
+
+func seenSteps(s *fsm.State, actor fsm.Actor, steps []Step) []Step {
+	return slices.DeleteFunc(slices.Clone(steps), func(step Step) bool { return !s.Sees(actor, step.Slot) })
+}
+
+// wholeView is View with all slots.
+func (f *Flow) wholeView(ctx context.Context, actor fsm.Actor) (View, error) {
 	v := View{Files: []File{}, Steps: []Step{}}
 	m, err := f.current()
 	if err != nil {
@@ -125,6 +155,11 @@ func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 	v.Unlocked = r.unlocked
 	v.Until = r.until
 
+	v.Leads = r.lead != nil
+	if r.leader != nil {
+		v.LedBy = r.leader.node
+	}
+
 	v.By = r.actor
 	v.Restored = m != nil
 	if m == nil {
@@ -137,16 +172,14 @@ func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 	r.actor = cmp.Or(r.actor, actor)
 	steps := r.steps(ctx, list)
 	if f.newRound(m).started != r.started && ctx.Err() == nil { // they may describe a token that is half created
-		return f.View(ctx, actor)
+		return f.wholeView(ctx, actor)
 	}
 
 	for _, step := range steps {
 		if step.State == Pending && v.By == r.actor {
 			step.State = Working
 		}
-		if r.s.Sees(actor, step.Slot) {
-			v.Steps = append(v.Steps, step)
-		}
+		v.Steps = append(v.Steps, step)
 	}
 
 	if v.By == actor {

@@ -1,11 +1,12 @@
 // Package forward carries a request to the console from the node where a user is logged in to another node, the target, and brings the
-// answer back. It does the same for some calls of the API.
+// answer back. It does the same for some calls of the API, and for the guided restore.
 //
 // The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against its
 // own state. The node of the login in turn trusts nothing in the answer: see Confinement.
 package forward
 
 import (
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/hpke"
@@ -42,6 +43,8 @@ type Deps struct {
 	API     *atomic.Pointer[http.Handler] // runs those that have a Caller
 	Refuses func() bool                   // the configuration forbids forwarded requests
 
+	Restore func(ctx context.Context, from string, m RestoreMessage) (json.RawMessage, error) // answers SendRestore
+
 	Sealing     func() (hpke.PrivateKey, error)
 	Signer      func() (crypto.Signer, error) // the identity key
 	IdentityKey func(node string) (*ecdsa.PublicKey, error)
@@ -59,6 +62,9 @@ type Request struct {
 
 	// Caller makes it a call of the API, in place of Login: by an API token, or by a user of the sender's socket.
 	Caller *fsm.Actor `json:"caller,omitempty"`
+
+	// Restore makes it a RestoreMessage, of which it is the plain part. Caller can then be any person.
+	Restore json.RawMessage `json:"restore,omitempty"`
 
 	Review Reviewing `json:"review,omitzero"`
 }

@@ -21,6 +21,8 @@ type Incoming struct {
 	Review Reviewing
 	Caller *fsm.Actor // of the API
 	Answer Answer
+
+	restore json.RawMessage // see Request.Restore
 }
 
 type incomingKey struct{}
@@ -39,6 +41,9 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 	console := p.deps.Console.Load()
 	if err == nil && Received(req).Caller != nil {
 		console = p.deps.API.Load()
+	}
+	if err == nil && Received(req).restore != nil {
+		console = new(http.Handler(http.HandlerFunc(p.serveRestore)))
 	}
 	if err == nil && console == nil {
 		err = fmt.Errorf("WebConf on %s is not running yet: try again in a moment", p.h.Name())
@@ -106,7 +111,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 		}
 	}
 
-	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Review: h.Review, Caller: h.Caller})
+	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login, Review: h.Review, Caller: h.Caller, restore: h.Restore})
 	req, err := http.NewRequestWithContext(ctx, h.Method, "https://"+h.To+h.URI, body)
 	if err != nil {
 		return nil, errors.New("the address is not well-formed")

@@ -222,7 +222,14 @@ func enableAccounts(c *base.Call) error {
 		f.Fail("account", "Select at least one account.")
 		return showDisabledAccounts(c, f)
 	}
+	if err := enableClosed(c, chosen); err != nil {
+		return err
+	}
+	return c.Done("/backups/accounts", fmt.Sprintf("%s enabled.", words.And(chosen)))
+}
 
+// enableClosed enables accounts that the restore has disabled.
+func enableClosed(c *base.Call, chosen []string) error {
 	s := c.Member.State()
 	for _, name := range chosen {
 		if !slices.Contains(s.StillClosed(), name) {
@@ -241,8 +248,5 @@ func enableAccounts(c *base.Call) error {
 		}
 	}
 
-	if waits != nil {
-		return waits
-	}
-	return c.Done("/backups/accounts", fmt.Sprintf("%s enabled.", words.And(chosen)))
+	return waits
 }

@@ -20,8 +20,8 @@ import (
 type checklistView struct {
 	checklist.List
 	Cards []itemCard
-	Flows []base.Crumb // the nodes that lack slots or keys
-	Owner string       // fingerprint of the owner certificate
+	Flow  bool   // a node lacks slots or keys, or is still expected
+	Owner string // fingerprint of the owner certificate
 }
 
 type itemCard struct {
@@ -48,8 +48,10 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-maxTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
-			row.Path, row.Action = taskLink(t)
-			if t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
+			if item.Name != fsm.ItemNodes { // the restore creates those tokens all at once
+				row.Path, row.Action = taskLink(t)
+			}
+			if row.Path != "" && t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
 				row.Path = paths.On(t.Node, row.Path)
 			}
 			card.Rows = append(card.Rows, row)
@@ -57,13 +59,8 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		view.Cards = append(view.Cards, card)
 	}
 
-	for _, node := range v.Names() {
-		// The items for slots and keys are worked off on this node. Other nodes get a link if the item for nodes has a task for them.
-		first := node == v.Node && (l.Item(fsm.ItemSlots).State == checklist.Open || l.Item(fsm.ItemKeys).State == checklist.Open)
-		if first || slices.ContainsFunc(l.Item(fsm.ItemNodes).Left, func(t checklist.Task) bool { return t.Node == node }) {
-			view.Flows = append(view.Flows, base.Crumb{Text: node, Path: v.PageOn(node, base.RestoreFlowPath)})
-		}
-	}
+	isOpen := func(name string) bool { return l.Item(name).State == checklist.Open }
+	view.Flow = slices.ContainsFunc([]string{fsm.ItemSlots, fsm.ItemKeys, fsm.ItemNodes}, isOpen) && v.State.Unfinished()
 	return view
 }
 

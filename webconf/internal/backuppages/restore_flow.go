@@ -1,14 +1,17 @@
 package backuppages
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
@@ -21,8 +24,8 @@ import (
 )
 
 // Once the accounts and settings of a lost cluster are restored, each node gets its slots and keys back in the "flow" of package restoreflow.
-// The flow has one step for each slot: the next thing to do for it. This page shows the steps, and collects the files, codes and cards that
-// they wait for.
+// The flow has one step for each slot: the next thing to do for it. This page shows the steps of all nodes, and collects the files,
+// codes and cards that they wait for.
 
 type flowView struct {
 	restoreflow.View
@@ -32,13 +35,33 @@ type flowView struct {
 	Modules  []base.Choice
 	Open     *restore.Opened // for the template "readcards"
 	Prompt   *cardprompt.Prompt
+
+	Fields    []codeField
+	AskModule bool
+
+	Others  []nodeCard // the other members
+	Choices []nodeCard // the other nodes that are not finished, also those that have not joined
+	Awaited int        // the number of nodes that have to join
+	Absent  []string   // the names that they may have
+
+	Shared   []sharedSlot
+	Disabled []disabledAccount // custodians
+	Early    bool              // more shared tokens will come, for which the custodians would have to come again
+}
+
+// A codeField asks once for the authentication code of a slot.
+type codeField struct {
+	Slot  string
+	New   bool
+	Name  string
+	Here  bool     // this node needs the code
+	Nodes []string // the other nodes that need it
 }
 
 type stepRow struct {
 	restoreflow.Step
-	Mark  words.Mark
-	Link  base.Crumb
-	Field string // the suffix of its fields, if it asks for an authentication code
+	Mark words.Mark
+	Link base.Crumb
 }
 
 var stepMarks = map[restoreflow.State]words.Mark{
@@ -49,26 +72,79 @@ var stepMarks = map[restoreflow.State]words.Mark{
 	restoreflow.Done:    {Tone: words.OK, Icon: "ok", Word: "Done"},
 }
 
-// NewFlowView returns the steps in which a node of a restored cluster gets its slots and keys.
+// NewFlowView returns the steps in which the nodes of a restored cluster get their slots and keys.
 func NewFlowView(v restoreflow.View, modules []string) flowView {
 	view := flowView{View: v, Open: v.Cards, Modules: append([]base.Choice{{Words: "Wait for the earlier module"}}, base.Choices(modules)...)}
 	for _, s := range v.Steps {
-		row := stepRow{Step: s, Mark: stepMarks[s.State], Link: stepLink(s)}
-		if s.Need == restoreflow.Code || s.Need == restoreflow.NewCode {
-			// The name includes the need, so that a code that was entered as a new one is never tried as the current one.
-			row.Field = fmt.Sprintf("%s-%x", s.Need, s.Slot)
-		}
-		view.Rows = append(view.Rows, row)
+		view.Rows = append(view.Rows, stepRow{Step: s, Mark: stepMarks[s.State], Link: stepLink(s)})
 		view.Outdated = view.Outdated || s.Outdated
+		view.askFor(s, "")
+	}
+
+	for _, n := range v.Nodes {
+		card := newNodeCard(v, n)
+		if n.Joined {
+			view.Others = append(view.Others, card)
+		} else {
+			view.Absent = append(view.Absent, n.Node)
+		}
+		if n.State == restoreflow.Done || v.LedBy != "" {
+			continue
+		}
+
+		view.Choices = append(view.Choices, card)
+		for _, s := range n.Steps {
+			view.askFor(s, n.Node)
+		}
 	}
 	return view
+}
+
+// askFor adds the field that a step waits for. node is empty for this one.
+func (v *flowView) askFor(s restoreflow.Step, node string) {
+	v.AskModule = v.AskModule || s.Need == restoreflow.Module
+	if s.Need != restoreflow.Code && s.Need != restoreflow.NewCode {
+		return
+	}
+
+	// The name includes the need, so that a code that was entered as a new one is never tried as the current one.
+	name := fmt.Sprintf("%s-%x", s.Need, s.Slot)
+	i := slices.IndexFunc(v.Fields, func(f codeField) bool { return f.Name == name })
+	if i < 0 {
+		i = len(v.Fields)
+		v.Fields = append(v.Fields, codeField{Slot: s.Slot, New: s.Need == restoreflow.NewCode, Name: name})
+	}
+
+	if node == "" {
+		v.Fields[i].Here = true
+	} else {
+		v.Fields[i].Nodes = append(v.Fields[i].Nodes, node)
+	}
+}
+
+// Working reports whether the page will change without a person.
+func (v flowView) Working() bool {
+	return v.Count(restoreflow.Working) > 0 || slices.ContainsFunc(v.Others, func(n nodeCard) bool { return n.State == restoreflow.Working })
+}
+
+// Finished reports whether no node that the page shows needs anything more.
+func (v flowView) Finished() bool { return v.Complete() && len(v.Choices) == 0 }
+
+// Asks reports whether continuing is the next thing to do. Otherwise the restore waits for nodes or for other people.
+func (v flowView) Asks() bool {
+	undecided := slices.ContainsFunc(v.Choices, func(n nodeCard) bool { return n.Joined && (n.Problem != "" || (!n.Included && n.By.Kind == "")) })
+	stuck := slices.ContainsFunc(v.AllSteps(), func(s restoreflow.Step) bool {
+		return s.State == restoreflow.Failed || s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Decision
+	})
+	return v.By.Kind == "" || len(v.Fields) > 0 || v.AskModule || v.Outdated || undecided || stuck
 }
 
 // stepLink returns the page that helps a step that waits or has failed.
 func stepLink(s restoreflow.Step) base.Crumb {
 	// A step that has failed or needs a person leads to the page on which its action is done by hand. So does relocking a key domain, when it
 	// waits for a recovery code or cards. Any other step leads to the page that provides what it waits for.
-	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || (s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards)) {
+	relocks := s.Action == restoreflow.Relock && (s.Need == restoreflow.RecoveryCode || s.Need == restoreflow.Cards)
+	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || relocks {
 		return cmp.Or(map[restoreflow.Action]base.Crumb{
 			restoreflow.Create: {Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(s.Slot)},
 			restoreflow.Share:  {Text: "Give shares", Path: "/activate"},
@@ -91,36 +167,58 @@ func stepLink(s restoreflow.Step) base.Crumb {
 func FlowPageOf(v flowView, f *base.Form) base.Page {
 	p := base.Page{Name: "restoreflow", Title: "Restore slots and keys", Nav: "/backups", Guide: "restore-a-cluster", Form: f, Data: v}
 	// Reload the whole page instead of updating it live, because the next page may have fields for codes, and those pages have no script.
-	if v.Count(restoreflow.Working) > 0 && !p.Failed() {
+	if v.Working() && !p.Failed() {
 		p.Refresh = base.PollSeconds
 	}
 	return p
 }
 
+// viewFlow leaves out the other nodes if the user is logged in on one of them. Root there could otherwise order this node to send it codes.
 func viewFlow(c *base.Call) (restoreflow.View, error) {
 	c.ExtendDeadline(base.UploadTime)
-	return c.Console.Node.RestoreFlow().View(c.Request().Context(), c.Actor)
+	if c.Via != nil {
+		return c.Console.Node.RestoreFlow().View(c.Request().Context(), c.Actor)
+	}
+	return c.Console.Node.RestoreFlow().Overview(c.Request().Context(), c.Actor)
 }
 
 func showFlow(c *base.Call, f *base.Form) error {
 	v, err := viewFlow(c)
-	if !c.Member.State().Unfinished() {
+	state := c.Member.State()
+	if !state.Unfinished() {
 		return c.SeeOther(paths.Checklist)
 	} else if err != nil {
 		return err
 	}
 
 	view := NewFlowView(v, c.Member.Node().Modules())
-	for _, s := range v.Steps {
-		// An unfinished step may need the recovery code to open a file or a key domain. Ask for the code before the step stops for it.
-		later := s.State != restoreflow.Done && (len(v.Files) > 0 || c.Member.State().Slots[s.Slot].Domain.ID != "")
-		view.AskCode = view.AskCode || (later && !v.Unlocked) || s.Need == restoreflow.RecoveryCode
+	view.AskCode = needsRecoveryCode(view, state)
+	if c.Via == nil {
+		view.Awaited = restoreflow.Awaited(state)
+		view.addCustodians(state)
 	}
 
+	if sent := f.Of("flow"); sent != nil {
+		for i, n := range view.Choices {
+			view.Choices[i].Selected = sent.Has("include", n.Node)
+		}
+	}
 	if v.Cards != nil {
 		view.Prompt = cardprompt.ForBackup(c, *v.Cards, base.RestoreFlowPath, f)
 	}
 	return c.Show(FlowPageOf(view, f))
+}
+
+// needsRecoveryCode reports whether a step waits for the code, or may need it later to open a file or a key domain.
+func needsRecoveryCode(v flowView, state *fsm.State) bool {
+	later := len(v.Files) > 0 && !v.Complete()
+	for _, s := range v.AllSteps() {
+		if s.Need == restoreflow.RecoveryCode {
+			return true
+		}
+		later = later || (state.Slots[s.Slot].Domain.ID != "" && (s.State != restoreflow.Done || len(v.Absent) > 0))
+	}
+	return later && !v.Unlocked
 }
 
 func continueFlow(c *base.Call) error {
@@ -132,17 +230,11 @@ func continueFlow(c *base.Call) error {
 	}
 
 	answers := restoreflow.Answers{Module: f.Text("module"), Outdated: f.Text("outdated") != "", OtherKeys: f.Text("other-keys") != ""}
-	for _, row := range NewFlowView(v, nil).Rows {
-		if row.Field == "" || f.Secret(row.Field)+f.Secret("again-"+row.Field) == "" {
-			continue
-		}
-		if row.Need == restoreflow.NewCode {
-			if err := node.CheckCode(f.Code(row.Field)); err != nil {
-				f.Fail(row.Field, "Slot %s: %s", row.Slot, words.Sentence(err.Error()))
-			}
-			f.Twice(row.Field, "again-"+row.Field, "authentication code of "+row.Slot)
-		}
-		answers.Codes = append(answers.Codes, restoreflow.SlotCode{Slot: row.Slot, Code: f.Code(row.Field)})
+	if f.Text("others") != "" && c.Via == nil { // see viewFlow
+		answers.Others = &restoreflow.Others{Nodes: f.Values["include"]}
+	}
+	for _, field := range NewFlowView(v, nil).Fields {
+		field.read(f, &answers)
 	}
 
 	if f.Secret("recovery") != "" {
@@ -158,6 +250,28 @@ func continueFlow(c *base.Call) error {
 		return c.ShowAgain(f, "", err, showFlow)
 	}
 	return c.SeeOther(base.RestoreFlowPath)
+}
+
+// read adds the code that was entered in the field to the answers.
+func (field codeField) read(f *base.Form, answers *restoreflow.Answers) {
+	if f.Secret(field.Name)+f.Secret("again-"+field.Name) == "" {
+		return
+	}
+
+	code := f.Code(field.Name)
+	if field.New {
+		if err := node.CheckCode(code); err != nil {
+			f.Fail(field.Name, "Slot %s: %s", field.Slot, words.Sentence(err.Error()))
+		}
+		f.Twice(field.Name, "again-"+field.Name, "authentication code of "+field.Slot)
+	}
+
+	if field.Here {
+		answers.Codes = append(answers.Codes, restoreflow.SlotCode{Slot: field.Slot, Code: code})
+	}
+	if answers.Others != nil && (field.New || len(field.Nodes) > 0) { // nodes that join later need a new code too
+		answers.Others.Codes = append(answers.Others.Codes, restoreflow.OtherCode{Slot: field.Slot, Code: bytes.Clone(code), New: field.New})
+	}
 }
 
 // addBackups streams the uploaded files to disk. It keeps the usable ones, and names the others.
@@ -194,10 +308,15 @@ func submitFlowCard(c *base.Call) error {
 	if err != nil || v.Cards == nil {
 		return cmp.Or(err, acts.Refuse("the restore needs no smart card from you now: open its page again"))
 	}
-	return cardprompt.GiveToBackup(c, v.Cards.ID, base.RestoreFlowPath, showFlow, func() error { return c.Done(base.RestoreFlowPath, "The card has been read.") })
+	return cardprompt.GiveToBackup(c, v.Cards.ID, base.RestoreFlowPath, showFlow, func() error {
+		return c.Done(base.RestoreFlowPath, "The card has been read.")
+	})
 }
 
 func stopFlow(c *base.Call) error {
-	c.Console.Node.RestoreFlow().Stop()
-	return c.Done(base.RestoreFlowPath, "The node has forgotten the codes. It keeps the files, so you can continue later.")
+	note := "The restore is stopped, and its codes are forgotten. The files stay, so you can continue later."
+	if silent := c.Console.Node.RestoreFlow().StopEverywhere(c.Request().Context()); len(silent) > 0 {
+		note += " " + words.And(silent) + " did not answer, and will forget them within two minutes."
+	}
+	return c.Done(base.RestoreFlowPath, note)
 }

@@ -77,6 +77,8 @@ func restoreRoutes() []base.Route {
 			Forwardable(),
 		base.Post(base.RestoreFlowPath+"/card", fsm.MayManageSlots, submitFlowCard).Forwardable(),
 		base.Post(base.RestoreFlowPath+"/stop", fsm.MayTendCodes, stopFlow).Forwardable(),
+		base.Post(base.RestoreFlowPath+"/invitations", fsm.MayManageNodes, inviteLostNodes),
+		base.Post(base.RestoreFlowPath+"/custodians", fsm.MayManageAccounts, enableCustodians).Confirms(base.AllKinds...),
 
 		base.Get(base.RehearsalPath, fsm.MayView, rehearsalPage),
 		base.Get(paths.Checklist, fsm.MayView, checklistPage),

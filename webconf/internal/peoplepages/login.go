@@ -159,10 +159,10 @@ func landingPath(c *base.Call, next string) string {
 	return next
 }
 
-// restoresSlots reports whether this node still lacks slots or keys of a lost cluster.
+// restoresSlots reports whether this node still lacks slots or keys of a lost cluster, or restores those of other nodes.
 func restoresSlots(c *base.Call) bool {
 	v, err := c.Console.Node.RestoreFlow().View(c.Request().Context(), fsm.Actor{Kind: fsm.ByNode, Name: c.Member.Name()})
-	return err == nil && !v.Complete()
+	return err == nil && (!v.Complete() || v.Leads)
 }
 
 // startSession logs an account in, under a new cookie whatever the browser had before.

@@ -26,6 +26,7 @@ type guidedRestore struct {
 	*base.App
 	people, codeFiles         []string // the values of --as and --code-file
 	history                   string
+	nodes                     string // the value of --node
 	yes, dryRun, stop, reader bool
 	rehearsal                 bool
 	answers                   restoreflow.Answers
@@ -33,12 +34,13 @@ type guidedRestore struct {
 
 	code      string // the recovery code
 	passwords []restore.Credentials
-	slotCodes map[string]string // authentication codes from codeFiles, by slot; "" once a code was used or skipped
+	slotCodes map[string]string     // authentication codes from codeFiles, by slot
+	settled   map[codeQuestion]bool // a code from a file was used, or the person has skipped the question
 }
 
 // ClusterRestoreCommand returns "keyferry cluster restore".
 func ClusterRestoreCommand(a *base.App) *cobra.Command {
-	r := guidedRestore{App: a, slotCodes: map[string]string{}}
+	r := guidedRestore{App: a, slotCodes: map[string]string{}, settled: map[codeQuestion]bool{}}
 	c := &cobra.Command{
 		Use:   "restore [FILE | DIRECTORY]...",
 		Short: "Restore a lost cluster with its slots and keys, or continue that",
@@ -51,6 +53,12 @@ continues automatically when they have acted. It keeps the recovery code in memo
 keys, for at most two hours. Run the command again to continue after any interruption, or to add
 files. On a node that has joined the restored cluster, it creates that node's tokens.
 
+With --node, or if you agree at the terminal, it also restores other nodes, now or when they join.
+Each gets the recovery code if it must join a key domain, and the authentication code of each slot
+in which it creates or opens a token. This node then keeps the codes until those nodes have their
+keys. The status is also 1 if one of them has joined and is not finished. To give a node other
+codes, leave it out, and run the command there.
+
 Without a terminal, the first line of standard input is the recovery code, or empty if none is
 needed. One password for each --as follows. More in docs/guides/restore-a-cluster.md.`,
 		Args: cobra.ArbitraryArgs,
@@ -59,7 +67,8 @@ needed. One password for each --as follows. More in docs/guides/restore-a-cluste
 	c.Flags().StringArrayVar(&r.people, "as", nil, "`account` that takes part; can be repeated (default at a terminal: those in the plan)")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show the plan or the progress")
 	c.Flags().BoolVar(&r.yes, "yes", false, "restore the cluster without asking")
-	c.Flags().BoolVar(&r.stop, "stop", false, "make the node forget the codes, and start no further step")
+	c.Flags().BoolVar(&r.stop, "stop", false, "make the nodes forget the codes, and start no further step")
+	c.Flags().StringVar(&r.nodes, "node", "", "other `nodes` to restore too, which get the codes that they need: all, or names separated by commas")
 	c.Flags().StringArrayVar(&r.codeFiles, "code-file", nil, "read the authentication code of a slot from a file: `SLOT=FILE`; can be repeated")
 	c.Flags().StringVar(&r.answers.Module, "slot-module", "", "`name` of the PKCS#11 module for slots whose earlier one is not on this node")
 	c.Flags().BoolVar(&r.answers.Outdated, "outdated", false, "restore keys with earlier names or certificates, if no file has the current ones")
@@ -78,6 +87,7 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 		_, err := api.StopRestore.Call(ctx, cl, api.None{})
 		return r.Show(api.None{}, err, func(row func(...any)) {
 			row("The node has no code of a restore in memory, and starts no further step.")
+			row("Other nodes of the same restore stop too: within two minutes, if they are offline.")
 		})
 	}
 
@@ -107,7 +117,7 @@ func (r *guidedRestore) run(ctx context.Context, paths []string) error {
 			return err
 		}
 	case r.dryRun:
-		return r.Print(v, func(row func(...any)) { stepRows(v, row) })
+		return r.Print(v, func(row func(...any)) { progressRows(v, row) })
 	case r.code != "":
 		if _, err := r.unlock(ctx); err != nil {
 			return err

@@ -15,6 +15,10 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
+// companions are the extensions of what people keep beside backups: certificates, requests, CRLs, the recovery sheet and the configuration.
+// Such a file in a directory is tried like any other, but it is no surprise if it is not a backup.
+var companions = []string{".pem", ".crt", ".cer", ".der", ".p7b", ".csr", ".crl", ".txt", ".pdf", ".toml"}
+
 // addFiles sends the backups to the node. Unusable ones among several are named, and do not stop the restore.
 func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bool) error {
 	found, err := r.findBackups(paths)
@@ -37,6 +41,7 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 			added++
 		case len(found) == 1 || ctx.Err() != nil:
 			return fmt.Errorf("%s: %w", path, err)
+		case !slices.Contains(paths, path) && slices.Contains(companions, strings.ToLower(filepath.Ext(path))):
 		default:
 			r.skipped(path, err)
 		}

@@ -43,15 +43,26 @@ func restorePlanRows(v restoreflow.View, row func(...any)) {
 	}
 }
 
-func stepRows(v restoreflow.View, row func(...any)) {
+func progressRows(v restoreflow.View, row func(...any)) {
+	stepRows(v.Steps, "", row)
+	nodeRows(v.Nodes, row)
+}
+
+// stepRows prints the steps of a node. node is empty for this one.
+func stepRows(steps []restoreflow.Step, node string, row func(...any)) {
 	row("SLOT", "STATE", "")
-	for _, s := range v.Steps {
+	for _, s := range steps {
 		row(s.Slot, s.State, s.Text)
 		for _, problem := range s.Problems {
 			row("", "", "- "+problem)
 		}
-		if command := commandFor(s); command != "" {
+
+		switch command := commandFor(s); {
+		case command == "":
+		case node == "" || s.Need == restoreflow.Account || s.Need == restoreflow.Approval || (s.Need == restoreflow.Person && s.Action == restoreflow.Share):
 			row("", "", "Use: keyferry "+command)
+		default:
+			row("", "", "Use on "+node+": keyferry "+command)
 		}
 	}
 }
@@ -84,6 +95,7 @@ func commandFor(s restoreflow.Step) string {
 		restoreflow.Module:   "cluster restore --slot-module NAME",
 		restoreflow.Files:    "cluster restore FILE, or keyferry backup checklist dismiss keys --slot " + slot + " --reason TEXT",
 		restoreflow.Decision: "cluster restore --other-keys, or keyferry backup checklist dismiss keys --slot " + slot + " --reason TEXT",
+		restoreflow.Visit:    "cluster restore",
 		restoreflow.Account:  "people enable ACCOUNT",
 		restoreflow.Approval: "approvals show " + s.Approval,
 	}[s.Need]

@@ -71,6 +71,9 @@ func (a *App) Ask(prompt string) (string, error) {
 	}
 }
 
+// ErrEntriesDiffer is the error of NewSecret for a slip.
+var ErrEntriesDiffer = errors.New("the two entries differ")
+
 // NewSecret asks for a code that is being chosen: twice on a terminal, where a slip would not be seen.
 func (a *App) NewSecret(prompt string) ([]byte, error) {
 	return a.once(prompt, func(prompt string) ([]byte, error) {
@@ -81,7 +84,7 @@ func (a *App) NewSecret(prompt string) ([]byte, error) {
 		again, err := a.ReadSecret("Repeat it")
 		defer clear(again)
 		if err == nil && !bytes.Equal(secret, again) {
-			return nil, errors.New("the two entries differ")
+			return nil, ErrEntriesDiffer
 		}
 		return secret, err
 	})
