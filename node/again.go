@@ -47,6 +47,11 @@ func (m *Member) Stay(ctx context.Context, actor fsm.Actor) error {
 // startOver forgets the cluster of a node that leaves it. The record comes last, so that a node which is stopped in the
 // middle does it again.
 func (n *Node) startOver(rec *identityRecord) error {
+	if rec.Aside != "" {
+		if err := n.setAside(rec.Aside); err != nil {
+			return fmt.Errorf("setting the data of the cluster aside: %w", err)
+		}
+	}
 	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir), n.outbound.Forget()); err != nil {
 		return fmt.Errorf("forgetting the cluster: %w", err)
 	}
@@ -55,7 +60,12 @@ func (n *Node) startOver(rec *identityRecord) error {
 			return fmt.Errorf("forgetting the cluster: %w", err)
 		}
 	}
-	*rec = identityRecord{Module: rec.Module, Serial: rec.Serial, Label: rec.Label, Code: rec.Code, IdentityKey: rec.IdentityKey, MLKEM: rec.MLKEM}
+	emptied := rec.Emptied
+	if rec.Aside == "" { // they may have got keys since
+		emptied = nil
+	}
+	*rec = identityRecord{Module: rec.Module, Serial: rec.Serial, Label: rec.Label, Code: rec.Code, IdentityKey: rec.IdentityKey, MLKEM: rec.MLKEM,
+		Emptied: emptied}
 	n.log.Info("this node has left its cluster, and keeps the authentication codes of its slots")
 	return n.saveIdentity(rec)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cluster/keyless"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/store"
@@ -35,7 +36,7 @@ func (n *Node) Request(ctx context.Context) (*x509.CertificateRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	der, err := n.requestIdentity(ctx, admin)
+	der, err := n.requestIdentity(ctx, admin, rec.identityID())
 	if err != nil {
 		return nil, err
 	}
@@ -44,10 +45,10 @@ func (n *Node) Request(ctx context.Context) (*x509.CertificateRequest, error) {
 
 // fresh is the record of a node that belongs to no cluster yet.
 func (n *Node) fresh() (identityRecord, error) {
-	if _, err := n.Member(); errors.Is(err, nodekey.ErrSealed) {
+	if m, err := n.Member(); errors.Is(err, nodekey.ErrSealed) {
 		return identityRecord{}, err
 	} else if err == nil {
-		return identityRecord{}, acts.Refuse("node %s already belongs to a cluster", n.cfg.Name)
+		return identityRecord{}, m.alreadyMember()
 	}
 	rec, err := store.Get[identityRecord](n.store, store.Identity, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
@@ -56,13 +57,18 @@ func (n *Node) fresh() (identityRecord, error) {
 	return rec, err
 }
 
+// alreadyMember is the refusal of what only a new node can do.
+func (m *Member) alreadyMember() error {
+	return acts.Refuse("node %s already belongs to a cluster%s", m.Name(), keyless.WayBack(m.State()))
+}
+
 // under puts the node under an owner elsewhere.
 func (n *Node) under(ctx context.Context, admin *hsm.Token, rec *identityRecord, c Certified) error {
 	now := n.cfg.Now()
 	if err := identity.CheckOwner(c.Owner, now); err != nil {
 		return err
 	}
-	pik, err := identity.EnsureKey(ctx, admin, identity.IdentityID, "P-521", hsm.UseSign)
+	pik, err := identity.EnsureKey(ctx, admin, rec.identityID(), "P-521", hsm.UseSign)
 	if err != nil {
 		return err
 	}

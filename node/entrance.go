@@ -70,7 +70,7 @@ func newEntrance(n *Node) *Entrance {
 	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain,
 		MayEnter: e.open, HasHSM: n.hasHSM, CheckSpare: n.checkSpareHSMs})
 	e.flow = restoreflow.New(restoreflow.Node{Name: n.cfg.Name, Dir: n.cfg.Dir, Upload: e.backup, MayEnter: e.open, HasHSM: n.hasHSM,
-		Modules: n.modulesUp, Module: n.module})
+		Modules: n.modulesUp, Module: n.module, Owns: n.ownsToken})
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	return e
 }
@@ -167,10 +167,10 @@ func (e *Entrance) CheckCode(typed string) error {
 
 // open tells whether the node is still to become a member.
 func (e *Entrance) open() error {
-	_, err := e.n.Member()
+	m, err := e.n.Member()
 	switch {
 	case err == nil:
-		return acts.Refuse("node %s already belongs to a cluster", e.n.cfg.Name)
+		return m.alreadyMember()
 	case errors.Is(err, ErrNotMember):
 		return nil
 	}

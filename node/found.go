@@ -90,7 +90,7 @@ func (n *Node) makeOwner(ctx context.Context, admin *hsm.Token, rec *identityRec
 	if err != nil {
 		return err
 	}
-	request, err := n.requestIdentity(ctx, admin)
+	request, err := n.requestIdentity(ctx, admin, rec.identityID())
 	if err != nil {
 		return err
 	}
@@ -104,9 +104,9 @@ func (n *Node) makeOwner(ctx context.Context, admin *hsm.Token, rec *identityRec
 	return n.saveIdentity(rec)
 }
 
-// requestIdentity makes the identity key and asks for a certificate for it.
-func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token) ([]byte, error) {
-	pik, err := identity.EnsureKey(ctx, admin, identity.IdentityID, "P-521", hsm.UseSign)
+// requestIdentity makes the identity key, unless an earlier membership has left it, and asks for a certificate for it.
+func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token, keyID string) ([]byte, error) {
+	pik, err := identity.EnsureKey(ctx, admin, keyID, "P-521", hsm.UseSign)
 	if err != nil {
 		return nil, err
 	}

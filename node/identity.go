@@ -51,6 +51,10 @@ type identityRecord struct {
 	Leaving     bool        // it begins anew when the daemon starts next
 	Generation  string      // of the cluster, when the node joined
 
+	Lost    []string `json:",omitempty"` // the addresses of the lost cluster's nodes, if this node has restored it
+	Aside   string   `json:",omitempty"` // with Leaving: the directory for the data of a cluster whose only node this was
+	Emptied []string `json:",omitempty"` // the serial numbers of that cluster's empty tokens, whose codes the node keeps
+
 	Restoring *pendingRestore `json:",omitempty"` // the cluster goes on from a backup, and not all of it is in its place yet
 
 	Rehearsal *rehearse.Real `json:",omitempty"` // the cluster only rehearses the restore of this one

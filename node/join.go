@@ -90,7 +90,7 @@ func (n *Node) JoinInvited(ctx context.Context, i Invitation, c *Certified) (*Me
 	if err != nil {
 		return nil, err
 	}
-	request, err := n.requestIdentity(ctx, admin)
+	request, err := n.requestIdentity(ctx, admin, rec.identityID())
 	if err != nil {
 		return nil, err
 	}

@@ -141,6 +141,10 @@ type Node struct {
 	behind  bool // see datadir.Report
 	resumed bool // it was a member before it started
 
+	dissolving atomic.Bool // see Member.Dissolve
+	dissolved  chan struct{}
+	dissolve   func() // closes dissolved, once
+
 	reloadable reloadable // locked before mu
 
 	mu       sync.Mutex
@@ -195,6 +199,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
+	n.dissolved = make(chan struct{})
+	n.dissolve = sync.OnceFunc(func() { close(n.dissolved) })
 	n.reloadable.cfg, n.behind = cfg, found.Behind
 	n.loadRehearsal()
 	n.outbound = outbound.Open(cfg.Name, cfg.Dir, cfg.Allowed)

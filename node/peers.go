@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/locate"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/internal/peer/twins"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
@@ -45,6 +46,7 @@ type Peers struct {
 	mu        sync.Mutex
 	seen      map[string]acts.Seen
 	diagnosed map[string]time.Time // when the obstacle of a node was last confirmed
+	twins     []twins.Twin         // replaced, never changed
 }
 
 const (
@@ -158,6 +160,7 @@ func full(dir string) bool {
 
 // watch asks every other node how it is: at each pollInterval, and when a node has joined, which would count as offline until then.
 func (p *Peers) watch(ctx context.Context) {
+	p.m.tasks.Go(func() { p.watchTwins(ctx) })
 	for ctx.Err() == nil {
 		began, nodes := time.Now(), p.m.State().Nodes
 		var asked sync.WaitGroup

@@ -32,6 +32,8 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 	switch {
 	case errors.Is(failure, cluster.ErrDiverged):
 		return diagnosis{cause: acts.Diverged, text: cluster.ErrDiverged.Error()}
+	case errors.Is(failure, cluster.ErrApart) && p.displaced(name):
+		return diagnosis{text: "another cluster with the same ID answers at its address"}
 	case err != nil, errors.Is(failure, cluster.ErrApart):
 		return d
 	}
@@ -146,6 +148,9 @@ func (p *Peers) doubt() string {
 		if why := invalidAt(pic, p.m.node.cfg.Now()); why != "" {
 			return "by the clock of this node, its identity certificate " + why + ". Correct the clock, or renew the certificate"
 		}
+	}
+	if len(p.Twins()) > 0 {
+		return "another cluster with the same ID is running, probably after a restore. If that one is to stay, let this node join it"
 	}
 	if p.NewAddress() != "" {
 		return `the address of this node has changed. If the others have moved too, use "keyferry nodes locate"`

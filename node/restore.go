@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/peer/twins"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
@@ -132,6 +133,7 @@ func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityR
 		rec.Rehearsal = rehearse.RealOf(s)
 	}
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
+	rec.Lost = twins.Addresses(s)
 	if err := n.software(&rec); err != nil { // saves it
 		return err
 	}

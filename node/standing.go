@@ -84,6 +84,9 @@ func (m *Member) Removed() time.Time {
 
 // StillMember refuses what a removed node does not do any more: everything.
 func (m *Member) StillMember() error {
+	if m.node.dissolving.Load() {
+		return acts.Refuse("node %s is leaving its cluster", m.Name())
+	}
 	if m.Removed().IsZero() {
 		return nil
 	}

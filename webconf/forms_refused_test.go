@@ -151,6 +151,7 @@ var untriedForms = map[string][]string{
 	"it needs an HSM that is not software": {"/slots/:label/level", "/slots/:label/wrapping-key"},
 	"it needs a slot in shared mode":       {"/slots/:label/custody/leave", "/cluster/replace/:node", "/activate", "/account/custodian"},
 	"it needs a lost cluster or majority":  {"/cluster/recover", "/backups/checklist"},
+	"it needs a cluster without keys":      {"/cluster/leave"},
 	"it needs lost keys":                   {"/coverage/vanished", "/coverage/:label/:fingerprint/confirm-loss"},
 	"it is tried at its real address":      {"/crl", "/crl/revoke"},
 }

@@ -70,7 +70,7 @@ func (l *Link) dial(ctx context.Context, node, proto string) (net.Conn, error) {
 	tc := tls.Client(raw, l.clientConfig(node, proto, &p, &own))
 	if err := tc.HandshakeContext(ctx); err != nil {
 		raw.Close()
-		if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
+		if refusesProtocol(err) {
 			err = ErrApart
 		}
 		return nil, &DialError{node, address, err}
@@ -229,8 +229,13 @@ var ErrWebPort = errors.New("this looks like the port of WebConf")
 
 // explainPort replaces the error of a handshake with a TLS server that is not the port for other nodes.
 func explainPort(err error, right string) error {
-	if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
+	if refusesProtocol(err) {
 		return fmt.Errorf("%w. Use %s, usually with port 7443", ErrWebPort, right)
 	}
 	return err
+}
+
+// refusesProtocol reports whether a handshake has failed because the other side speaks none of the offered protocols.
+func refusesProtocol(err error) bool {
+	return strings.Contains(err.Error(), "no application protocol") // crypto/tls has no type for it
 }

@@ -183,6 +183,7 @@ var writing = map[string]string{
 
 	"cluster mayLead":   "raft log: a trial write, which is removed at once",
 	"node saveAudit":    "before a rejoin is decided: whole or not at all, and the command says so",
+	"node setAside":     "as finishRejoin",
 	"node finishRejoin": "as restored state: the node's record is changed last, so the next start repeats it",
 
 	"node/audit add":         "audit file",

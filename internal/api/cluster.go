@@ -158,8 +158,11 @@ type ForceRecoveryRequest struct {
 
 // LeaveCluster prepares this node, which was removed or left behind, to join again. It forgets the
 // cluster at its next start, but keeps its tokens and their codes.
+//
+// The only node of a cluster without keys can leave it too. That ends the cluster, and the node starts
+// as a new one within seconds. All of its slots must be active, so that it can list their tokens.
 var LeaveCluster = declare[None](Spec{
-	Name: "LeaveCluster", Summary: "Prepare a removed node to join again",
+	Name: "LeaveCluster", Summary: "Prepare a removed node to join again, or end a cluster without keys",
 	Method: post, Path: "/cluster/leave", May: fsm.MayManageNodes, Always: true, Lenient: true,
 }, None{})
 

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"os"
@@ -76,8 +77,21 @@ func Run(ctx context.Context, opts Options) error {
 	worker, _ := hsm.WorkerProgram() // opens it before an upgrade can replace it; each module logs the error
 	d.log.Info("HSM modules run in child processes", "program", worker)
 
+	for {
+		if err := d.serve(ctx, opts, recent, hangup); !errors.Is(err, errDissolved) {
+			return err
+		}
+		d.log.Info("this node has left its cluster, and starts again as a new one")
+	}
+}
+
+// errDissolved says that the node has left a cluster whose only node it was.
+var errDissolved = errors.New("the node has left its cluster")
+
+// serve opens the node and serves it, until ctx is done, a listener fails or the node leaves its cluster.
+func (d *daemon) serve(ctx context.Context, opts Options, recent *support.Log, hangup <-chan os.Signal) (err error) {
 	// The node opens its store, its modules and, if it is a member, its part in the cluster.
-	nc := cfg.Node(d.version)
+	nc := d.cfg.Node(d.version)
 	nc.Log = d.log
 	if err := hsm.LockMemory(); err != nil && hsm.Swaps() {
 		d.log.Warn("codes in memory can be written to the swap space of this machine", "error", err)

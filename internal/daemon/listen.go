@@ -30,7 +30,7 @@ func checkPorts(cfg config.File) error {
 	return try("metrics", cfg.Metrics.Listen)
 }
 
-// listen serves until ctx ends or a listener fails.
+// listen serves until ctx ends, a listener fails or the node leaves its cluster.
 func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 	cfg := d.cfg
 	failed := make(chan error, 2)
@@ -77,6 +77,8 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 			d.notifyReady()
 		case <-hangup:
 			d.Reload(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: "SIGHUP"}) // logs its own result
+		case <-d.node.Dissolved():
+			return errDissolved
 		case err := <-failed:
 			return err
 		case <-ctx.Done():

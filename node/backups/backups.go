@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/strangers"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -45,6 +46,8 @@ type Backups struct {
 	mu        sync.Mutex    // guards the state of the targets: see target
 	reporting sync.Mutex    // held during a report, so that an earlier report never overtakes a later one
 	wake      chan struct{} // a task of Watch has ended
+
+	strangers map[string]strangers.Record // by destination; guarded by mu
 
 	noRelay atomic.Bool // see relayed
 	refused time.Time   // see setRefused; guarded by mu
@@ -102,6 +105,7 @@ func New(h *acts.Host, around Around) *Backups {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
 
+	b.loadStrangers()
 	targets := b.newTargets(around.Targets, around.Added)
 	for _, t := range targets {
 		if i := slices.IndexFunc(known, func(r fsm.BackupRun) bool { return r.Target == t.Name }); i >= 0 {

@@ -29,7 +29,7 @@ type fileID struct {
 	size int64
 }
 
-// pointCache holds the files of a destination that findLater need not read again. The point is zero for a file that proves nothing.
+// pointCache holds the files of a destination that need not be read again. The point is zero for a file that proves nothing.
 type pointCache struct {
 	mu     sync.Mutex
 	points map[fileID]fsm.BackupPoint
@@ -43,6 +43,13 @@ func (c *pointCache) add(id fileID, p fsm.BackupPoint) {
 		c.points = map[fileID]fsm.BackupPoint{}
 	}
 	c.points[id] = cmp.Or(c.points[id], p)
+}
+
+func (c *pointCache) get(id fileID) (fsm.BackupPoint, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, known := c.points[id]
+	return p, known
 }
 
 func (c *pointCache) all() map[fileID]fsm.BackupPoint {
@@ -93,29 +100,32 @@ func (b *Backups) CheckRollback(ctx context.Context) error {
 func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 	s := b.h.State()
 	t.points.prune(s, files)
-	known := t.points.all()
 	for _, file := range b.suspects(s, t, files) {
-		id := fileID{file.Name, file.Size}
-		if _, read := known[id]; read {
-			continue
-		}
-
-		f, err := b.read(ctx, t, file.Name)
-		if err != nil { // the next survey tries again
-			continue
-		}
-
-		var p fsm.BackupPoint
-		if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
-			p = catalog.PointOf(f.Manifest, fsm.KeyHash(f.Identity))
-			p.File = acts.Line(t.Name + "/" + file.Name)
-		}
-
-		t.points.add(id, p)
-		if s.Reveals(p) {
+		if p, _ := b.pointOf(ctx, s, t, file); s.Reveals(p) {
 			return
 		}
 	}
+}
+
+// pointOf verifies a file, unless that was done before. The point is zero if the file is not an intact backup of the cluster. A file that
+// could not be read is tried again by the next call.
+func (b *Backups) pointOf(ctx context.Context, s *fsm.State, t *target, file File) (p fsm.BackupPoint, read bool) {
+	id := fileID{file.Name, file.Size}
+	if p, read = t.points.get(id); read {
+		return p, true
+	}
+
+	f, err := b.read(ctx, t, file.Name)
+	if err != nil {
+		return p, false
+	}
+
+	if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
+		p = catalog.PointOf(f.Manifest, fsm.KeyHash(f.Identity))
+		p.File = acts.Line(t.Name + "/" + file.Name)
+	}
+	t.points.add(id, p)
+	return p, true
 }
 
 // suspects returns the files that may reveal a rollback, the newest first. In a directory, their manifests show that. The listing of a

@@ -24,6 +24,7 @@ type target struct {
 	surveying sync.Mutex      // held while its files are compared with the catalog
 	listing   atomic.Bool     // see target.scan
 	skipped   map[string]bool // files that surveys do not read again
+	listed    []string        // the sorted names of the files at the last survey
 	points    pointCache
 	audit     auditCopies
 

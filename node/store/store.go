@@ -143,6 +143,18 @@ func (s *Store) Drop(bucket []byte, key string) error {
 	return s.Update(bucket, func(records *bbolt.Bucket) error { return records.Delete([]byte(key)) })
 }
 
+// Clear drops all records of a bucket, and the buckets in it.
+func (s *Store) Clear(bucket []byte) error {
+	return s.Update(bucket, func(b *bbolt.Bucket) error {
+		tx := b.Tx()
+		if err := tx.DeleteBucket(bucket); err != nil {
+			return err
+		}
+		_, err := tx.CreateBucket(bucket)
+		return err
+	})
+}
+
 // Keep drops the first records of a bucket, by their keys, until there are no more than most.
 func (s *Store) Keep(bucket []byte, most int) error {
 	return s.Update(bucket, func(b *bbolt.Bucket) error {

@@ -106,6 +106,9 @@ func leaveCluster(c *call, _ api.None) (api.None, error) {
 	if c.m == nil {
 		return api.None{}, c.notMember
 	}
+	if c.m.Removed().IsZero() && len(c.m.State().Nodes) == 1 {
+		return api.None{}, c.m.Dissolve(c.ctx, c.actor)
+	}
 	return api.None{}, c.m.Leave()
 }
 

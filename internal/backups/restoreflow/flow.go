@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cluster/keyless"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
@@ -53,6 +54,9 @@ type Node struct {
 	HasHSM    func(context.Context, backups.Secrets) (bool, error)
 	Modules   func() []string // those that respond or are starting
 	Module    func(name string) (*hsm.Module, error)
+
+	// Owns reports whether the node has the code of a token without keys, as after it has left a cluster. It may be nil.
+	Owns func(serial string) bool
 }
 
 // Member holds the services that the flow calls once the node belongs to the restored cluster.
@@ -110,7 +114,7 @@ func (f *Flow) current() (*Member, error) {
 		return nil, f.node.MayEnter()
 	case !m.State().Unfinished():
 		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "node " + f.node.Name +
-			` belongs to a cluster in which no restore is open. To restore keys, use "keyferry backup restore"`})
+			` belongs to a cluster in which no restore is open. To restore keys, use "keyferry backup restore"` + keyless.WayBack(m.State())})
 	}
 	return m, nil
 }

@@ -274,6 +274,9 @@ func (f *Flow) existingToken(ctx context.Context, module, label string) (string,
 	}
 	info, err := mod.Info(ctx)
 	if i := slices.IndexFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label }); i >= 0 {
+		if f.node.Owns != nil && f.node.Owns(info.Tokens[i].Serial) { // it is used like a new one
+			return "", nil
+		}
 		return info.Tokens[i].Serial, nil
 	}
 	return "", err

@@ -14,8 +14,7 @@ import (
 var readsText = map[string]string{
 	// Libraries and servers that offer only text.
 	"backup/compressed.go":                      "compress/bzip2",
-	"cluster/link.dial":                         "crypto/tls",
-	"cluster/link.explainPort":                  "crypto/tls",
+	"cluster/link.refusesProtocol":              "crypto/tls",
 	"internal/p11client.Dial":                   "crypto/tls",
 	"cmd/keyferry.explainArguments":             "cobra",
 	"cmd/keyferry-client.agentCommand":          "pflag",

@@ -38,6 +38,9 @@ func (r Report) Plan(scope Scope) (Plan, error) {
 	switch lost := r.Err(Lost); {
 	case r.InUse:
 		return p, fmt.Errorf("the daemon uses %s: stop it first", r.Dir)
+	case scope == StartOver && lost == nil && !r.rejoining && r.Alone:
+		return p, errors.New("this node has lost nothing, and is the only one of its cluster. " +
+			`If the cluster was created by mistake and has no keys, start the daemon and run "keyferry cluster leave": the node then starts as a new one`)
 	case scope == StartOver && lost == nil && !r.rejoining:
 		return p, errors.New(`this node has lost nothing, so it need not start over. To take it out of its cluster, use "keyferry nodes remove" on another node`)
 	case scope == StartOver:

@@ -145,9 +145,9 @@ func (v *Situation) nodeProblems() (list []Problem) {
 	return list
 }
 
-// offline returns the nodes that do not answer, and are not known to run.
+// offline returns the nodes that do not answer, are not known to run, and at whose address no other cluster answers.
 func (v *Situation) offline() []string {
-	return slices.DeleteFunc(v.Names(), func(name string) bool { return v.Seen[name].Runs() })
+	return slices.DeleteFunc(v.Names(), func(name string) bool { return v.Seen[name].Runs() || v.displaced(name) })
 }
 
 // nodeOnline is also true for a removed node, whose problems are no longer those of the cluster.

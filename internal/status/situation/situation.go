@@ -8,7 +8,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/backups/strangers"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/peer/twins"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/webcert"
@@ -40,6 +42,9 @@ type Situation struct {
 	FailingOrders map[string]string // by slot: why this node keeps failing to make the changes of PKCS#11 clients
 
 	Audit audit.AuditStatus
+
+	Twins     []twins.Twin                  // running nodes of another cluster with the same ID
+	Strangers map[string][]strangers.Backup // by destination: the backups of such a cluster
 
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
@@ -109,7 +114,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
-		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(),
+		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(), Twins: m.Peers.Twins(), Strangers: m.Backups.Strangers(),
 	}
 	s = s.of(v.State)
 	v.Slots = access.Shown(v.State.Hidden(), v.Slots)

@@ -142,6 +142,7 @@ var actWords = map[string]string{
 	"audit.accept-gap":     "Gap in the audit files accepted",
 	"audit.export":         "Audit log exported",
 	"audit.differs":        "Audit log differs from the signed one",
+	"cluster.leave":        "Only node leaves the cluster",
 	"cluster.rejoin":       "Node takes the data of the others",
 	"node.locate":          "New address of a node entered",
 	"identity.revive":      "Identity certificate renewed without a majority",

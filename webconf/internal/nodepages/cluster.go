@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cluster/keyless"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -29,6 +30,7 @@ type clusterView struct {
 	Older   []string // nodes that an upgrade has not come to yet
 	Stolen  bool     // a node was declared stolen
 	Slots   bool     // the cluster has some
+	Keyless bool     // it has one node, and no keys that it knows of
 }
 
 // A nodeRow is one node of the cluster.
@@ -88,6 +90,7 @@ func showCluster(c *base.Call, f *base.Form) error {
 func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
 	v.Slots = len(s.State.Slots) > 0
+	v.Keyless = keyless.Check(s.State) == nil
 	var rows []nodeRow
 	marks := s.NodeMarks(s.Alerts())
 	for _, name := range s.Names() {

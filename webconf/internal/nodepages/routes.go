@@ -43,6 +43,9 @@ func clusterRoutes() []base.Route {
 
 		base.Get("/cluster/compare", fsm.MayView, comparePage),
 
+		base.Get("/cluster/leave", fsm.MayManageNodes, leavePage),
+		base.Post("/cluster/leave", fsm.MayManageNodes, leaveCluster),
+
 		base.Get("/cluster/recover", fsm.MayView, recoverPage),
 		base.Post("/cluster/recover", fsm.MayManageNodes, forceRule),
 		base.Post("/cluster/recover/agree", fsm.MayApprove, agreeToForce),
