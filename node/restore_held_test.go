@@ -44,7 +44,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 		t.Fatalf("the key does not wait for the checklist: %q", why)
 	}
 
-	for _, item := range []string{fsm.ItemBackup, fsm.ItemAccounts, fsm.ItemOwner} {
+	for _, item := range []string{fsm.ItemBackup, fsm.ItemAccounts, fsm.ItemAccess, fsm.ItemOwner} {
 		must(m.Cluster.Apply(t.Context(), &fsm.DismissItem{Item: item, Reason: "not needed"}, console))
 	}
 	nodetest.Eventually(t, "the key is sealed", func() bool { return keysync.SealWaits(m.State(), "ca", fp) == "" })

@@ -237,6 +237,8 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 
 	eventually(t, "the keys have their protections", func() bool { return protections(a.State()) == protections(lost) })
 	for _, n := range nodes {
+		eventually(t, "the root is closed again", func() bool { return n.State().Slots["root"].Seats[n.Name()].ClosedBy != "" })
+		succeeds(t, n.Slots.Activate(t.Context(), root, "root", []byte(testCode)))
 		for _, label := range eightSlots {
 			n.signsWith(t, label)
 		}

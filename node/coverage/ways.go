@@ -316,6 +316,8 @@ func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 		return WayBlocked, fmt.Sprintf("the slot is not set to copy %s keys automatically: create a package", h.Type)
 	case w.policy.Mode == fsm.OnApproval && !released && !has:
 		return WayReleases, fmt.Sprintf("it must be released for %s", node)
+	case !released && !has && w.s.WeakensKey(w.slot.Label, node, fp):
+		return WayReleases, fmt.Sprintf("before the restore, it was only on tokens that are better protected than that of %s: release it to accept that", node)
 	case w.waiting[node] >= MaxWaiting:
 		return WayWaits, fmt.Sprintf("%s are already waiting for %s; it is in the next one, as soon as one of them has been imported",
 			acts.Plural(w.waiting[node], "package"), node)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
@@ -41,15 +42,37 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 		begin("destroy/"+label, func() error { return y.destroyHere(ctx, label, prints) })
 	}
 
-	for label, slot := range s.Slots {
-		// During a restore, more tokens may still come back and need the keys.
-		if sealsAny(s, slot) && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) && !s.Unfinished() {
-			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
-				begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
-			}
+	for label := range s.Slots {
+		if !y.around.Slots.IsOpen(label) {
+			continue
+		}
+		if prints := SealsDue(s, label, me); len(prints) > 0 {
+			begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 		}
 	}
 	return again
+}
+
+// SealsDue returns the keys that a node is to seal as soon as their slot is active, in order.
+func SealsDue(s *fsm.State, label, node string) []string {
+	if heldByRestore(s, label) {
+		return nil
+	}
+
+	slot := s.Slots[label]
+	prints := dueToReseal(s, slot, node)
+	if sealsAny(s, slot) && slot.Sync.ByItself() {
+		prints = append(prints, dueToSeal(s, slot, sealable(s, slot, node))...)
+	}
+
+	slices.Sort(prints)
+	return slices.Compact(prints)
+}
+
+// heldByRestore reports whether more tokens may still come back and need the keys of a slot. A slot that is about to be closed again cannot
+// wait for the rest of the checklist.
+func heldByRestore(s *fsm.State, label string) bool {
+	return s.Unfinished() && !checklist.MayClose(s, label)
 }
 
 // destroyHere destroys keys on this node's token and reports each result to the cluster.
@@ -163,9 +186,12 @@ func cannotSeal(slot fsm.Slot, p fsm.SyncPolicy) string {
 
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
-	why := "by the synchronization settings of the slot: "
-	if !y.h.State().Slots[label].Sync.Seal {
-		why = "as their clients have asked: "
+	s := y.h.State()
+	why := "as their clients have asked: "
+	if s.Slots[label].Sync.Seal {
+		why = "by the synchronization settings of the slot: "
+	} else if !slices.ContainsFunc(prints, func(fp string) bool { return !s.SealsAgain(label, fp) }) {
+		why = "as before they were restored: "
 	}
 
 	seal := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
@@ -224,6 +250,10 @@ func countSealing(s *fsm.State, label string, p fsm.SyncPolicy) (due, waiting, u
 // SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
 func SealWaits(s *fsm.State, label, fingerprint string) string {
 	slot := s.Slots[label]
+	if s.SealsAgain(label, fingerprint) {
+		return resealWaits(s, slot, fingerprint)
+	}
+
 	open := false
 	for node, inventory := range s.Keys[label] {
 		h := inventory.Keys[fingerprint]
@@ -237,13 +267,21 @@ func SealWaits(s *fsm.State, label, fingerprint string) string {
 		return cannotSeal(slot, slot.Sync) + ", so copies there stay extractable"
 	case !slot.Sync.ByItself():
 		return "it waits until the slot is set to copy its keys"
-	case s.Unfinished():
-		return "it waits until each item on the checklist of the restore is done or dismissed"
+	case heldByRestore(s, label):
+		return waitsForChecklist
 	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:
 		return "each node makes it non-extractable once all participating nodes have it, on at least two tokens, and its slot is active"
-	case catalog.OfKey(s, label, fingerprint).Restorable():
-		return "it waits for a backup on another machine"
 	}
 
+	return waitsForBackup(s, label, fingerprint)
+}
+
+const waitsForChecklist = "it waits until each item on the checklist of the restore is done or dismissed"
+
+// waitsForBackup says which backup a key needs before it is sealed.
+func waitsForBackup(s *fsm.State, label, fingerprint string) string {
+	if catalog.OfKey(s, label, fingerprint).Restorable() {
+		return "it waits for a backup on another machine"
+	}
 	return "it waits for a backup"
 }

@@ -63,6 +63,7 @@ func (c *WaitingCache) Of(s *fsm.State, now time.Time) []Waiting {
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		p := s.Slots[label].Sync
 		holds := p.Mode == fsm.OnApproval || p.ByItself() && p.Most > 0
+		holds = holds || s.HadMixedGuards(label)
 		for _, inv := range s.Keys[label] {
 			holds = holds || len(inv.Gone)+len(inv.Bared) > 0
 		}

@@ -67,6 +67,8 @@ func (rs *Restores) Finish(ctx context.Context) {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
 				changed = nil // wait the whole pause: a refusal changes the state too, and would end the wait at once
 			}
+		default:
+			rs.closeSlots(ctx, s)
 		}
 
 		if retry.SleepOr(ctx, checklistPause, changed) != nil {

@@ -61,6 +61,8 @@ type Key struct {
 	Destroyed string `json:"destroyed,omitempty"`
 	// Outdated says that the lost cluster had later names or certificates, and where. It is restored only if it is selected.
 	Outdated string `json:"outdated,omitempty"`
+	// Weakened says that the tokens that had it in the lost cluster were better protected than this one. It is restored only if it is named.
+	Weakened string `json:"weakened,omitempty"`
 	// Selected is set if the last preview has chosen it.
 	Selected bool `json:"selected,omitempty"`
 
@@ -270,7 +272,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 			}
 
 			missing := k.Action == keysync.ActionImport && (k.Deleted == "" || q.Deleted) && (k.Destroyed == "" || q.Destroyed) &&
-				(k.Outdated == "" || q.Outdated)
+				(k.Outdated == "" || q.Outdated) && k.Weakened == ""
 			switch {
 			case s.Problem != "":
 			case k.Action == keysync.ActionRefuse && (named || len(names) == 0):
@@ -299,7 +301,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 		return nil, nil, blocked
 	case len(wanted) == 0:
 		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, " +
-			"except those that were deleted, destroyed or changed later. These come back only if you select them. " +
+			"except those that were deleted, destroyed or changed later, or were better protected. These come back only if you select them. " +
 			"A key that is not in this backup may be in an older one")
 	case len(names) == 0:
 		return wanted, nil, nil

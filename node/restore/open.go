@@ -58,6 +58,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 			continue
 		}
 
+		giveLastNames(rs.h.State(), m, p)
 		slot := rs.compareKeys(ctx, p)
 		if err := purposes.add(slot, p); err != nil {
 			return Opened{}, err
@@ -65,6 +66,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 		if err := followPlan(rs.h.State(), m, purposes.then, slot); err != nil {
 			return Opened{}, err
 		}
+		markWeakened(rs.h.State(), rs.h.Name(), slot)
 		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // the actor opens only the slots that they may restore
 			slot.Problem = err.Error()
 		}

@@ -1,6 +1,6 @@
 // This file decides which keys a backup gives by default after a cluster was restored. The keys then come from several backups, in any
-// order. An older backup may have a key with earlier names, or keys that the cluster no longer had, whose names other keys need. Such
-// keys are restored only if they are selected.
+// order. An older backup may have a key with earlier certificates, or keys that the cluster no longer had, whose names other keys need.
+// Such keys are restored only if they are selected.
 
 package restore
 
@@ -53,13 +53,23 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 			if err != nil {
 				return err
 			}
-			if !catalog.IsLatest(want.Latest, m, before, slot.Slot, fp) {
+			if !catalog.RestoresLatest(want.Latest, m, before, slot.Slot, fp) {
 				k.Outdated = "this backup has earlier names or certificates" + whereLatest(want)
 			}
 		}
 	}
 
 	return nil
+}
+
+// markWeakened marks the keys for which the token of a node is not guarded well enough.
+func markWeakened(s *fsm.State, node string, slot Slot) {
+	for i, k := range slot.Keys {
+		if fp := k.Key.Fingerprint; k.Action == keysync.ActionImport && s.WeakensKey(slot.Slot, node, fp) {
+			mode := s.Backup.After.Slots[slot.Slot].Keys[fp].Guard
+			slot.Keys[i].Weakened = "the lost cluster had it only on tokens in " + mode + " mode, and this token is less protected"
+		}
+	}
 }
 
 // includes reports whether the history of a state has passed through a backup of its cluster.
@@ -97,5 +107,5 @@ func (k Key) Skipped() string {
 	if k.Action != keysync.ActionImport {
 		return ""
 	}
-	return cmp.Or(k.Destroyed, k.Deleted, k.Outdated)
+	return cmp.Or(k.Destroyed, k.Deleted, k.Weakened, k.Outdated)
 }

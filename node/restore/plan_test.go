@@ -17,6 +17,8 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 	lost := statetest.New(1, 1, 1, longAgo)
 	awaited := statetest.Key(slot, 0, longAgo)
 	former := statetest.Key(slot, 1, longAgo)
+	uncertified := awaited
+	uncertified.Certs = former.Certs
 	namesake := former
 	namesake.ID = awaited.ID
 
@@ -45,7 +47,8 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 		skipped string
 	}{
 		{"the cluster had it like that", restored(nil), awaited, ""},
-		{"it has an earlier name", restored(nil), statetest.Named(awaited, "earlier", 0), "this backup has earlier names"},
+		{"it has an earlier name", restored(nil), statetest.Named(awaited, "earlier", 0), ""},
+		{"it has an earlier certificate", restored(nil), uncertified, "this backup has earlier names or certificates"},
 		{"the cluster no longer had it", restored(nil), former, "the cluster no longer had it"},
 		{"it had vanished", restored(vanished), former, ""},
 		{"it had vanished, and its ID is taken", restored(vanished), namesake, "another key has its ID"},

@@ -45,6 +45,8 @@ type Around struct {
 	Learn func(backup.Manifest, *fsm.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
 	TakeCode func(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *fsm.State) error
+
+	Deactivate func(ctx context.Context, actor fsm.Actor, slot string) error
 }
 
 // Slots are the slots of this node.

@@ -144,7 +144,13 @@ func (s *opener) deactivation(actor fsm.Actor, rec seatRecord) (act acts.Act, er
 	if rec.isKept() {
 		return act, acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
 	}
-	return acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, nil
+
+	act = acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	if actor.Kind == fsm.ByNode { // a node may not activate slots, but closes one at the end of a restore
+		act.Permission = fsm.MayTendCodes
+		act.Detail += ", as before the restore"
+	}
+	return act, nil
 }
 
 // login tries a code once and prepares the token to receive packages. entered is the time at which a user entered the code, or zero.

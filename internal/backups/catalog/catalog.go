@@ -23,6 +23,7 @@ type Record struct {
 	Guards  string    `json:"guards,omitempty"`  // see Guards; empty if it is not known
 	Codes   string    `json:"codes,omitempty"`   // see Codes; likewise
 	Refused []string  `json:"refused,omitempty"` // see RefusedCodes
+	Closed  []string  `json:"closed,omitempty"`  // see Deactivated
 
 	Keys    map[string]Keys `json:"keys,omitempty"`    // by slot
 	Partial bool            `json:"partial,omitempty"` // it has more keys than are known
@@ -53,6 +54,7 @@ func (r Record) Learn(m backup.Manifest, s *fsm.State, found map[string][]string
 	r.Guards = Guards(s)
 	r.Codes = Codes(s, m.Node)
 	r.Refused = RefusedCodes(s, m.Node)
+	r.Closed = Deactivated(s, m.Node)
 	r.Partial = r.lacksKeysOf(m)
 	return r
 }
@@ -254,6 +256,11 @@ func (c Catalog) Lacks(s *fsm.State, node string) string {
 		lacks = true
 	}
 
+	if closed := Deactivated(s, node); !slices.Equal(c.Newest(s).Closed, closed) { // a restore closes these again
+		d.line("closed %q", closed)
+		lacks = true
+	}
+
 	usable := c.Where(func(r Record) bool { return r.usable(opens) })
 	for label, slot := range sortedEntries(s.Slots) {
 		if seat := slot.Seats[node]; seat.State != fsm.Active || !coverage.BacksUp(s, label, node) {
@@ -280,6 +287,16 @@ func (c Catalog) Lacks(s *fsm.State, node string) string {
 		return ""
 	}
 	return d.String()
+}
+
+// Deactivated returns the slots that were deactivated on a node and not activated since, in order.
+func Deactivated(s *fsm.State, node string) (labels []string) {
+	for label, slot := range sortedEntries(s.Slots) {
+		if slot.Seats[node].ClosedBy != "" {
+			labels = append(labels, label)
+		}
+	}
+	return labels
 }
 
 // edition returns the edition of a key in the newest record that has it.

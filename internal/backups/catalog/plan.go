@@ -124,6 +124,10 @@ func domainObstacles(s *fsm.State, keys []Key) (list []string) {
 func Latest(s *fsm.State, k Key, from string) fsm.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)
 	l := fsm.LatestCopy{ID: summary.id, Secret: summary.secret}
+	if areExact(summary.label, summary.id) {
+		l.Label = summary.label
+		l.Certs = summary.latest.certs
+	}
 	for _, e := range summary.current {
 		l.Editions += hex.EncodeToString(e[:])
 	}

@@ -40,7 +40,7 @@ type List struct {
 // An Item is one step of the checklist.
 type Item struct {
 	// Name is "protection", "modules", "slots", "keys", "crls", "accounts", "clients", "nodes", "owner", "destinations", "recipients",
-	// "backup", "changes", "code", "cards" or "people".
+	// "access", "backup", "closed", "changes", "code", "cards" or "people".
 	Name       string          `json:"name"`
 	Title      string          `json:"title"`
 	State      State           `json:"state"`
@@ -91,6 +91,7 @@ const (
 	TestDestination   Need = "test-destination"
 	AddRecipient      Need = "add-recipient"
 	ChangeRecipient   Need = "change-recipient" // to give it new secrets
+	Deactivate        Need = "deactivate-slot"
 )
 
 // A rule derives one item.
@@ -112,7 +113,9 @@ var rules = []rule{
 	{fsm.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
 	{fsm.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
 	{fsm.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
+	{fsm.ItemAccess, "Access", "Nobody has more access to keys than in the lost cluster.", inputs.access},
 	{fsm.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
+	{fsm.ItemClosed, "Closed slots", "No slot that was closed in the lost cluster is active.", inputs.closed},
 }
 
 // Exists reports whether a cluster has a checklist, finished or not.
@@ -145,6 +148,9 @@ func Of(s *fsm.State, running []string) List {
 		case r.name == fsm.ItemKeys:
 			item.State = Dismissed
 			item.Summary = "Each key of the lost cluster is restored or dismissed."
+		case r.name == fsm.ItemAccess:
+			item.State = Dismissed
+			item.Summary = "A person has accepted the access that is wider than in the lost cluster."
 		case len(tasks) > 0 || !s.Unfinished():
 			item.State = Dismissed
 			item.Summary = summary

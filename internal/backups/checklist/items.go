@@ -155,6 +155,9 @@ func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	switch {
 	case k.Offered:
 		return Decide, `Only another history of the cluster has it. Restore it with "keyferry cluster restore --other-keys", or dismiss it.`
+	case f.awaitsGuards(slot, fp):
+		return Decide, fmt.Sprintf("It was only on tokens in %s mode, and waits for such a token. "+
+			`To restore it to a less protected one, name it in "keyferry backup restore", which needs a security officer.`, k.Guard)
 	case k.Latest.Outdated && k.Stored != "":
 		return OtherBackup, fmt.Sprintf("The uploaded backup has earlier names or certificates. Open %s, which the lost cluster stored in %s.",
 			file, destination)
@@ -173,6 +176,12 @@ func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	}
 
 	return OtherBackup, "It is not in the uploaded backup: its slot was closed, or only another node had it. Open an older backup, or one of another node."
+}
+
+// awaitsGuards reports whether a slot has tokens, and none of them is guarded well enough for a key.
+func (f inputs) awaitsGuards(slot, fp string) bool {
+	nodes := slices.Collect(maps.Keys(f.s.Slots[slot].Seats))
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(node string) bool { return !f.s.WeakensKey(slot, node, fp) })
 }
 
 func (f inputs) accounts() (tasks []Task, summary string) {

@@ -23,6 +23,10 @@ func (f inputs) applies(item string) bool {
 		return len(f.after.Setup.Recipients) > 0
 	case fsm.ItemCRLs:
 		return f.s.Protocol() >= fsm.ProtocolSetup && len(f.s.ActiveCRLs()) > 0
+	case fsm.ItemAccess:
+		return slices.ContainsFunc(f.lostSlots(), func(l fsm.LostSlot) bool { return len(l.Access.Tokens) > 0 })
+	case fsm.ItemClosed:
+		return slices.ContainsFunc(f.lostSlots(), fsm.LostSlot.WasClosed)
 	}
 	return true
 }
@@ -159,7 +163,10 @@ func (f inputs) held() []string {
 		}
 	}
 
-	add("making keys non-extractable", func(s fsm.Slot) bool { return s.Sync.Seal })
+	add("making keys non-extractable", func(s fsm.Slot) bool {
+		unsealed := func(node string) bool { return len(f.s.Unsealed(s.Label, node)) > 0 }
+		return s.Sync.Seal || slices.ContainsFunc(slices.Collect(maps.Keys(s.Seats)), unsealed)
+	})
 	add("replacing authentication codes by schedule", func(s fsm.Slot) bool { return s.RotateEvery > 0 })
 	add("following deletions", func(s fsm.Slot) bool { return s.Sync.Deletions > 0 })
 	add("destroying keys by earlier orders", func(s fsm.Slot) bool { return ordered[s.Label] })

@@ -106,10 +106,15 @@ func (r *round) importStep(label string, missing []source) Step {
 	locked := ""
 	for _, k := range missing {
 		a := r.attempts[task{slotKey{label, k.Fingerprint}, Import}]
-		switch {
+		switch guards := r.awaitsGuards(k); {
 		case r.isUndecided(k):
 			left.Need = Decision
 			why.add(k, offered)
+		case guards != "":
+			if left.Need == Files {
+				left.Need = Person
+			}
+			why.add(k, guards)
 		case a.problem != "":
 			left.State = Failed
 			why.add(k, a.problem)

@@ -130,6 +130,7 @@ func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.Expec
 	}
 	if newest {
 		report.AsOf = e.Audit.Seq
+		report.Access = fsm.LostAccessOf(e.State, label)
 	}
 
 	for id, k := range e.keys {
@@ -139,7 +140,7 @@ func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.Expec
 
 		before, listed := recorded.Keys[id.fingerprint]
 		differs := before.GivenUp || (before.Offered && !k.Offered) || before.Label != k.Label || before.Latest.Editions != k.Latest.Editions
-		if !listed || (newest && differs) {
+		if !listed || (newest && (differs || k.Tightens(before))) {
 			report.Keys = append(report.Keys, fsm.ExpectedKey{Fingerprint: id.fingerprint, Key: k})
 		}
 	}

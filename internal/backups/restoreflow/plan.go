@@ -128,6 +128,9 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		kept = kept && p.Cluster.SameHSM
 		one := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}
 		missing := gaps{}
+		waiting := gaps{}
+		tokens := fsm.LostAccessOf(lost, label).Tokens
+		here := slot.VacancyAfterLoss(f.node.Name)
 		for id, wanted := range base.keys {
 			if id.slot != label {
 				continue
@@ -149,6 +152,9 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 
 			one.Keys++
 			used[from.file] = true
+			if wanted.NeedsMoreThan(here) {
+				waiting.add(from, "not restored on this node, but only to "+guardedPlace(slot, tokens, wanted))
+			}
 			if under := from.file.wrappingKey(slot); under.ID != "" && !slices.Contains(one.Needs, coverage.DeviceWith(under)) {
 				one.Needs = append(one.Needs, coverage.DeviceWith(under))
 			}
@@ -156,6 +162,9 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 
 		if slot.Domain.Sealed.Cards && !kept {
 			f.needCards(p, lost, slot.Domain.Sealed.Lock)
+		}
+		for _, sentence := range waiting.sentences() {
+			p.warn("Slot %s, %s", label, sentence)
 		}
 		one.Gaps = missing.sentences()
 		p.Slots = append(p.Slots, one)

@@ -58,21 +58,23 @@ func (f *Flow) keysIn(from *file) (map[slotKey]fsm.FoundKey, error) {
 	return from.keys, from.err
 }
 
-// isLatest reports whether a file has a key with its last names and certificates.
-func (f *Flow) isLatest(from *file, k fsm.FoundKey) bool {
+// compareKey reports whether a file has a key exactly as the lost cluster had it, and whether it restores it like that, if need be by
+// renaming it.
+func (f *Flow) compareKey(from *file, k fsm.FoundKey) (exact, restores bool) {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	if from.then == nil {
 		c, err := f.inspect(from)
 		if err != nil { // the import checks this again, and reports the error
-			return true
+			return true, true
 		}
 		from.then = &fsm.State{Keys: c.State.Keys}
 	}
-	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
+	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint),
+		catalog.RestoresLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
 }
 
-// locate finds the first file that has a key as the lost cluster had it, or else the first that has it at all.
+// locate finds the first file that has a key as the lost cluster had it. Otherwise it prefers one that has only earlier names.
 func (f *Flow) locate(k fsm.FoundKey, list []*file) source {
 	found := source{FoundKey: k}
 	for _, from := range list {
@@ -81,16 +83,20 @@ func (f *Flow) locate(k fsm.FoundKey, list []*file) source {
 		}
 
 		keys, err := f.keysIn(from)
-		switch _, has := keys[slotKey{k.Slot, k.Fingerprint}]; {
-		case err != nil && found.closed == nil:
+		if err != nil && found.closed == nil {
 			found.closed = from
 			found.why = err
-		case err != nil || !has:
-		case f.isLatest(from, k):
+		}
+		if _, has := keys[slotKey{k.Slot, k.Fingerprint}]; err != nil || !has {
+			continue
+		}
+
+		switch exact, restores := f.compareKey(from, k); {
+		case exact:
 			return source{FoundKey: k, file: from}
-		case found.file == nil:
+		case found.file == nil || (found.outdated && restores):
 			found.file = from
-			found.outdated = true
+			found.outdated = !restores
 		}
 	}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -348,31 +349,14 @@ func (r *round) lastStep(slot fsm.Slot) Step {
 		return waitingForCode(Import, from.Domain)
 	}
 
-	me := r.m.Name()
-	lacking := map[string]bool{} // keys of other nodes that can still be copied here
-	fixed := map[string]bool{}   // keys of other nodes that are not extractable
-	own := r.s.Keys[slot.Label][me]
-	for _, other := range r.s.Keys[slot.Label] {
-		for fp, h := range other.Keys {
-			_, destroyed := r.s.Destruction(slot.Label, fp)
-			_, removed := own.Gone[fp]
-			if _, has := own.Keys[fp]; has || destroyed || removed || !slot.Takes(me) {
-				continue
-			}
-			if h.Extractable {
-				lacking[fp] = true
-			} else {
-				fixed[fp] = true
-			}
-		}
-	}
-
-	lacks := "The token lacks " + text.Plural(len(lacking), "key") + " of other nodes."
+	lacking, fixed := checklist.Lacking(r.s, slot, r.m.Name())
+	own := r.s.Keys[slot.Label][r.m.Name()]
+	lacks := "The token lacks " + text.Plural(lacking, "key") + " of other nodes."
 	switch {
-	case len(lacking) == 0 && len(fixed) > 0:
+	case lacking == 0 && fixed > 0:
 		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + ". It lacks " +
-			text.Plural(len(fixed), "non-extractable key") + " of other nodes."}
-	case len(lacking) == 0:
+			text.Plural(fixed, "non-extractable key") + " of other nodes."}
+	case lacking == 0:
 		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + "."}
 	case slot.Sync.Mode == fsm.Automatic:
 		return pending(Copy, lacks, func(context.Context) error { return nil })

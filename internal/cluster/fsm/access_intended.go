@@ -147,6 +147,7 @@ func (c *BeginAct) restoredKeyAccess(s *State, slot Slot, node string) (changes 
 
 	if c.Act == backupRestore || c.Act == escrowRecover {
 		changes = append(changes, s.belowFormerLevel(slot, slot.Seats[node], c.Keys.Items())...)
+		changes = append(changes, s.weakenedKeys(slot, node, c.Keys.Items())...)
 	}
 
 	slot = s.withInheritedGuards(slot, origins)

@@ -261,6 +261,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 	}
 	s.expectRemoval(c, m)
 	s.beginRemoval(c, m)
+	s.beginCreation(c, m.Node)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
 		s.Slots = with(s.Slots, c.Slot, s.withInheritedGuards(slot, s.withIDs(act.From.Items())))
 	}

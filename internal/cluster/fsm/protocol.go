@@ -116,6 +116,9 @@ func protocol(cmd Command) int {
 		if slices.Contains(recheckItems, c.Item) {
 			need = max(need, protocolRecheck)
 		}
+		if c.Item == ItemAccess || c.Item == ItemClosed {
+			need = max(need, ProtocolProtections)
+		}
 	case *ImportCRL:
 		if len(c.List.DER) == 0 {
 			need = max(need, ProtocolLongCRLs)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +26,9 @@ const (
 	ItemDestinations = "destinations"
 	ItemRecipients   = "recipients"
 	ItemCRLs         = "crls"
+
+	ItemAccess = "access"
+	ItemClosed = "closed"
 )
 
 const (
@@ -87,7 +91,9 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 			k.Label = clipTo(f.Label, maxKeyLabel)
 		}
 		if s.Protocol() >= ProtocolExpected {
+			s.Spare(&f.Latest)
 			k.Latest = f.Latest
+			k.Label = cmp.Or(f.Latest.Label, k.Label)
 		}
 
 		k.Stored = clipTo(f.Stored, maxText)
@@ -115,7 +121,8 @@ func (s *State) KeyRestored(slot, fp string) bool {
 	return destroyed || s.lostSlot(slot).Keys[fp].GivenUp
 }
 
-// DismissItem ends an item of the checklist without doing it. For ItemKeys, it covers only the keys that it names.
+// DismissItem ends an item of the checklist without doing it. For ItemKeys, it covers only the keys that it names. For
+// ItemAccess, it covers only the access that is wider now.
 type DismissItem struct {
 	Item   string   `json:"item"`
 	Slot   string   `json:"slot,omitempty"`
@@ -130,7 +137,7 @@ func (c *DismissItem) describe() (string, string) { return "checklist/" + c.Item
 func (c *DismissItem) validate() error {
 	if err := checkOneOf("item of the checklist", c.Item, ItemModules, ItemSlots, ItemKeys,
 		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup, ItemChanges, ItemCode, ItemCards, ItemPeople,
-		ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs); err != nil {
+		ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs, ItemAccess, ItemClosed); err != nil {
 		return err
 	}
 
@@ -158,13 +165,18 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 
 	after := *s.Backup.After
 	switch {
-	case len(after.Dismissed) >= maxDismissals && c.Item == ItemKeys:
+	case len(after.Dismissed) >= maxDismissals && (c.Item == ItemKeys || c.Item == ItemAccess):
 		return refuse("dismissals-full", len(after.Dismissed))
 	case after.ItemDismissed(c.Item):
 		return refuse("dismissed-already", c.Item)
 	}
 
 	entries := []Entry{{Detail: c.Reason}}
+	if c.Item == ItemAccess {
+		if entries = s.acceptWidenings(&after, c.Reason); len(entries) == 0 {
+			return refuse("dismissed-already", c.Item)
+		}
+	}
 	if c.Item == ItemKeys {
 		slot := after.Slots[c.Slot]
 		slot.Keys = maps.Clone(slot.Keys)

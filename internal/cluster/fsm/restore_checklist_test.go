@@ -22,11 +22,19 @@ func checklistAll(s *State) {
 	k.Dismissed = true
 	k.Offered = true
 	k.GivenUp = true
+	k.Guard = Shared
+	k.Only = ListOf("node1")
+	k.Sealed = true
 	after.Slots["payments"].Keys["key-1"] = k
 
 	slot := after.Slots["payments"]
 	slot.Later = true
 	slot.AsOf = 2
+	slot.Access.Tokens = []LostToken{{Node: "node1", Mode: Manual, Kept: true, Adopted: true, Level: 3, Closed: true}}
+	slot.Access.Grants = []LostGrant{{Way: "role", Name: "anna", Members: ListOf("anna"), Together: 2, Approvals: 1, Terms: "digest"}}
+	slot.Accepted = []string{"digest"}
+	slot.Creating = []string{"node9"}
+	s.Reseals = map[string]Reseal{"key-1 payments": {Slot: "payments", Key: "key-1"}}
 	after.Slots["payments"] = slot
 	after.Seq = 1
 	after.Rehearsal = true

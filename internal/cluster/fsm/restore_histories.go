@@ -48,11 +48,13 @@ func LostKeysOf(s *State, label string, found []FoundKey) map[string]LostKey {
 		}
 
 		k := keys[f.Fingerprint]
-		k.Label = cmp.Or(k.Label, clipTo(f.Label, maxKeyLabel))
+		k.Label = cmp.Or(f.Latest.Label, k.Label, clipTo(f.Label, maxKeyLabel))
 		k.Latest = f.Latest
 		k.Stored = clipTo(f.Stored, maxText)
 		keys[f.Fingerprint] = k
 	}
+
+	s.addProtections(label, keys)
 	return keys
 }
 
@@ -89,6 +91,8 @@ type ExpectKeys struct {
 	// AsOf is the number of the backup's last audit entry, if it continues the restored backup. Otherwise it is 0, and the keys are offered.
 	AsOf uint64        `json:"as_of,omitempty"`
 	Keys []ExpectedKey `json:"keys,omitempty"`
+
+	Access LostAccess `json:"access,omitzero"` // counts only with AsOf
 }
 
 func (c *ExpectKeys) Kind() string               { return restoreExpect }
@@ -96,7 +100,7 @@ func (c *ExpectKeys) rules() rules               { return report(naming(c.Slot))
 func (c *ExpectKeys) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ExpectKeys) validate() error {
-	return check(checkLabel(c.Slot), checkText("mode", c.Mode, maxText), checkText("module", c.Module, maxText),
+	return check(checkLabel(c.Slot), c.Access.validate(), checkText("mode", c.Mode, maxText), checkText("module", c.Module, maxText),
 		checkText("the file name of the backup", c.File, maxText), checkRange("number of keys", len(c.Keys), 0, maxPackageKeys),
 		checkEach(c.Keys, func(e ExpectedKey) error { return check(checkFingerprint(e.Fingerprint), e.Key.validate()) }))
 }
@@ -105,7 +109,10 @@ func (c *ExpectKeys) validate() error {
 func (k LostKey) validate() error {
 	return check(checkText("purpose", k.Use, maxText), checkRange("length of the label", len(k.Label), 0, maxLatestCopy),
 		checkText("the file name of the backup", k.Stored, maxText), checkRange("length of the description of a key",
-			len(k.Latest.ID)+len(k.Latest.Node)+len(k.Latest.Editions)+len(k.Latest.Backup), 0, maxLatestCopy))
+			len(k.Latest.ID)+len(k.Latest.Node)+len(k.Latest.Editions)+len(k.Latest.Backup), 0, maxLatestCopy),
+		checkBlob("key label", k.Latest.Label, maxKeyLabel), k.Latest.Certs.validate(), checkOneOf("mode", k.Guard, "", Manual, Shared),
+		checkRange("number of nodes", len(k.Only.Items()), 0, maxNodes),
+		checkEach(k.Only.Items(), func(node string) error { return checkName("node name", node) }))
 }
 
 // maxLatestCopy is far more than the ID of a key and one checksum for each node take.
@@ -124,6 +131,10 @@ func (c *ExpectKeys) apply(s *State, m Meta) error {
 	}
 	if c.AsOf != 0 && c.AsOf < slot.AsOf {
 		return nil
+	}
+
+	if c.AsOf != 0 && len(c.Access.Tokens) > 0 {
+		slot.Access = c.Access
 	}
 
 	slot.AsOf = max(slot.AsOf, c.AsOf)
@@ -164,6 +175,16 @@ func (c *ExpectKeys) merge(recorded map[string]LostKey, e ExpectedKey) LostKey {
 		k.Offered = e.Key.Offered && k.Offered
 		k.GivenUp = false
 		k.Uploaded = false
+		k.Only = e.Key.Only
+		k.Sealed = k.Sealed || e.Key.Sealed
+		if e.Key.strictness() > k.strictness() {
+			k.Guard = e.Key.Guard
+		}
 	}
 	return k
+}
+
+// Tightens reports whether a report of k would change the protections that are recorded for a key.
+func (k LostKey) Tightens(recorded LostKey) bool {
+	return k.Only != recorded.Only || (k.Sealed && !recorded.Sealed) || k.strictness() > recorded.strictness()
 }

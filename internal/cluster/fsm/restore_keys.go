@@ -50,6 +50,7 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 		}
 	}
 
+	s.orderReseals(p)
 	s.keepCopies(p.Slot, p.Keys...)
 	return nil
 }

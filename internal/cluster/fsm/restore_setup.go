@@ -27,9 +27,10 @@ type LostOutbound struct {
 	Secret  string `json:"secret_id,omitempty"` // identifies the lost secrets of an added one
 }
 
-// ItemDismissed reports whether an item of the checklist is dismissed as a whole. ItemKeys never is: keys are dismissed one by one.
+// ItemDismissed reports whether an item of the checklist is dismissed as a whole. ItemKeys and ItemAccess never are: a dismissal
+// covers only some keys, or the access at its time.
 func (r *Restored) ItemDismissed(item string) bool {
-	return item != ItemKeys && slices.ContainsFunc(r.Dismissed, func(d Dismissal) bool { return d.Item == item })
+	return item != ItemKeys && item != ItemAccess && slices.ContainsFunc(r.Dismissed, func(d Dismissal) bool { return d.Item == item })
 }
 
 // HeldByRestore reports whether a restore is unfinished, and a backup or an order with the time since is from before that restore. The

@@ -16,6 +16,10 @@ type LostSlot struct {
 
 	Later bool   `json:"later,omitempty" since:"7"` // the restored backup lacks the slot, and another one has it
 	AsOf  uint64 `json:"as_of,omitempty" since:"7"` // the last audit entry of a later backup that has decided which keys are wanted
+
+	Access   LostAccess `json:"access,omitzero" since:"7"`
+	Accepted []string   `json:"accepted,omitempty" since:"7"` // identifies the wider access that a person has accepted
+	Creating []string   `json:"creating,omitempty" since:"7"` // nodes that have begun to create a token for the custodians
 }
 
 // A LostKey is a key that the lost cluster had.
@@ -32,6 +36,10 @@ type LostKey struct {
 
 	Offered bool `json:"offered,omitempty" since:"7"`  // only another history has it, so a person decides whether to restore it
 	GivenUp bool `json:"given_up,omitempty" since:"7"` // a later backup says that the cluster had destroyed or removed it
+
+	Guard  string       `json:"guard,omitempty" since:"7"`  // Manual or Shared: the mode of the least guarded token that had it; else empty
+	Only   List[string] `json:"only,omitzero" since:"7"`    // the nodes that had it, if it was not copied automatically and others lacked it
+	Sealed bool         `json:"sealed,omitempty" since:"7"` // it was non-extractable, or its client was about to have it made so
 }
 
 // A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
@@ -42,6 +50,9 @@ type LatestCopy struct {
 	Backup   string `json:"backup,omitempty"`   // the ID of a backup that is known to have it like that
 	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
 	Secret   bool   `json:"secret,omitempty"`   // it is a secret key, so no other key may have its label
+
+	Label string `json:"label,omitempty" since:"7"` // CKA_LABEL; empty unless the state has both names exactly
+	Certs Certs  `json:"certs,omitempty" since:"7"` // identifies its certificates
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
@@ -61,7 +72,7 @@ func (s *State) recordLostCluster(lost *State, node string) {
 		slot := s.Slots[label]
 		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })
 		slot.Vacant = vacated.Vacant
-		if len(slot.Seats) == 0 {
+		if len(slot.Seats) == 0 || (len(slot.Custody) == 0 && s.Protocol() >= ProtocolProtections) {
 			slot.Custody = vacated.Custody
 		}
 		s.Slots = with(s.Slots, label, slot)
@@ -69,7 +80,13 @@ func (s *State) recordLostCluster(lost *State, node string) {
 		if !vacant {
 			here = slot.Seats[node].vacancy()
 		}
-		after.Slots = with(after.Slots, label, LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)})
+
+		record := LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)}
+		if s.Protocol() >= ProtocolProtections {
+			record.Access = LostAccessOf(lost, label)
+			lost.addProtections(label, record.Keys)
+		}
+		after.Slots = with(after.Slots, label, record)
 	}
 }
 

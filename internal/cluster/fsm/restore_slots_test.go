@@ -80,8 +80,9 @@ func TestRestoreRemembers(t *testing.T) {
 		lost.Nodes = with(lost.Nodes, name, n)
 	}
 
-	want := LostSlot{Label: "rootca", Mode: Manual, Level: 3, Module: testSeat("").Module,
-		Keys: map[string]LostKey{"key-root": {Label: root.Label, Use: UseCA}, "key-bound": {Label: bound.Label, Bound: true}}}
+	want := LostSlot{Label: "rootca", Mode: Manual, Level: 3, Module: testSeat("").Module, Access: LostAccessOf(lost, "rootca"),
+		Keys: map[string]LostKey{"key-root": {Label: root.Label, Use: UseCA, Guard: Manual},
+			"key-bound": {Label: bound.Label, Bound: true, Guard: Manual, Sealed: true}}}
 	s := restoreOn(t, lost, "node9", "anna")
 	if after := s.Backup.After; !after.NewOwner || !slices.Equal(after.Nodes, []string{"node1", "node2", "node3"}) {
 		t.Errorf("remembered: %+v", after)

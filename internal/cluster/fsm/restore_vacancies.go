@@ -35,7 +35,7 @@ func (s Slot) vacated(gone func(node string) bool) Slot {
 	p, split := s.Newest()
 	s.Seats = nil
 	s.Custody = nil
-	if split && slices.ContainsFunc(s.Vacant, func(v Vacancy) bool { return v.Mode == Shared }) {
+	if split && s.lacksSharedToken() {
 		p.Nodes = []string{}
 		s.Custody = []Split{p}
 	}
@@ -110,10 +110,59 @@ func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
 	}
 	p, split := slot.Newest()
 	_, created := s.creatingAct(slot.Label, seat.Node) // without an act, a node could get the custodians' secret and pass no policy
+	created = s.endCreation(slot.Label, seat.Node) || created
 	if v.Mode == Shared && seat.Mode == Manual && !seat.Kept && split && created && !slices.Contains(p.Nodes, seat.Node) {
 		p.Nodes = slices.Sorted(slices.Values(append(slices.Clone(p.Nodes), seat.Node)))
 		slot.Custody = append(slices.Clone(slot.Custody[:len(slot.Custody)-1]), p)
 	}
+}
+
+// beginCreation notes that a node may create a token for the custodians of a lost one. The note outlasts the act, because the node may stop
+// before it has reported the token.
+func (s *State) beginCreation(c *BeginAct, node string) {
+	if c.Act != slotCreate || c.Mode != Manual || s.Protocol() < ProtocolProtections {
+		return
+	}
+
+	lost := s.lostSlot(c.Slot)
+	if v, _ := s.Slots[c.Slot].Vacancy(node); v.Mode == Shared && lost.Label != "" && !slices.Contains(lost.Creating, node) {
+		lost.Creating = append(slices.Clip(lost.Creating), node)
+		s.putLostSlot(lost)
+	}
+}
+
+// endCreation drops the note of beginCreation, and reports whether there was one.
+func (s *State) endCreation(label, node string) bool {
+	lost := s.lostSlot(label)
+	at := slices.Index(lost.Creating, node)
+	if at < 0 {
+		return false
+	}
+
+	lost.Creating = slices.Concat(lost.Creating[:at], lost.Creating[at+1:])
+	s.putLostSlot(lost)
+	return true
+}
+
+func (s *State) putLostSlot(lost LostSlot) {
+	after := *s.Backup.After
+	after.Slots = with(after.Slots, lost.Label, lost)
+	s.Backup.After = &after
+}
+
+// forgetSplits drops the splits of a slot that no token needs. During a restore, the newest stays while a shared token is still to come.
+func (s *State) forgetSplits(slot *Slot) {
+	newest, some := slot.Newest()
+	slot.forget()
+
+	_, kept := slot.Generation(newest.Generation)
+	if some && !kept && slot.lacksSharedToken() && s.Unfinished() && s.Protocol() >= ProtocolProtections {
+		slot.Custody = append(slot.Custody, newest)
+	}
+}
+
+func (s Slot) lacksSharedToken() bool {
+	return slices.ContainsFunc(s.Vacant, func(v Vacancy) bool { return v.Mode == Shared })
 }
 
 // modeChangeActs returns the acts that a change of mode amounts to.

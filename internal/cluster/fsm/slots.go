@@ -264,7 +264,7 @@ func (s *State) putSeat(slot Slot, seat Seat) {
 	}
 	slot.Seats = with(slot.Seats, seat.Node, seat)
 	if len(slot.Custody) > 0 {
-		slot.forget()
+		s.forgetSplits(&slot)
 	}
 	s.Slots = with(s.Slots, slot.Label, slot)
 }

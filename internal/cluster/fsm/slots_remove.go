@@ -110,7 +110,7 @@ func (s *State) removeSeat(label, node string, protocol int, m Meta) {
 	}
 	if len(slot.Custody) > 0 {
 		slot.leaves(node)
-		slot.forget()
+		s.forgetSplits(&slot)
 	}
 	s.Slots = with(s.Slots, label, slot)
 	s.dropInventory(label, node)

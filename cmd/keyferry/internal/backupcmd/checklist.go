@@ -83,7 +83,8 @@ func dismissItem(a *base.App) *cobra.Command {
 		Long: `End an item of the checklist without doing it. The audit log records who did that, and why. ITEM is
 a name in the first column of the checklist, such as nodes. Dismiss the item owner when everybody
 has the new owner certificate. After a forced recovery or a rollback, dismiss changes, cards and people
-when you have checked them. The item code cannot be dismissed.
+when you have checked them. The item code cannot be dismissed. Dismissing the item access accepts
+only the access that it lists now.
 
 For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
 open while other keys are missing.`,

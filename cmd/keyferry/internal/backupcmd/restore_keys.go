@@ -169,11 +169,11 @@ func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
 }
 
 // skippedKeys returns the keys that could be restored but are left out by default: those that were deleted, destroyed or are outdated, unless
-// the flag for that is given. It returns none if the user has named keys.
+// the flag for that is given. Keys that need a better guarded token are always left out. It returns none if the user has named keys.
 func skippedKeys(open restore.Opened, q restoreFlags) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
-			skipped := (k.Deleted != "" && !q.deleted) || (k.Destroyed != "" && !q.destroyed) || (k.Outdated != "" && !q.outdated)
+			skipped := (k.Deleted != "" && !q.deleted) || (k.Destroyed != "" && !q.destroyed) || (k.Outdated != "" && !q.outdated) || k.Weakened != ""
 			if len(q.keys) == 0 && s.Problem == "" && k.Action == keysync.ActionImport && skipped {
 				list = append(list, k)
 			}
