@@ -228,7 +228,7 @@ race: deps-test ## Checks: all tests but the explorer, or those of PACKAGES, wit
 stress: deps-test build ## Checks: all tests, or those of PACKAGES, with too many at once for the machine
 	KEYFERRY_PLACES=1000 KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO) test -vet=off -count=1 -p 2 -parallel $$((2 * $(CORES))) -timeout 3h $(PACKAGES)
 
-explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file; KEEP=1 keeps logs
+explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file or a directory; KEEP=1 keeps logs
 	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 

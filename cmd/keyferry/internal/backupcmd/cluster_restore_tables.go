@@ -70,6 +70,10 @@ func stepRows(steps []restoreflow.Step, node string, row func(...any)) {
 // commandFor returns the command that helps a step that waits or has failed, or "".
 func commandFor(s restoreflow.Step) string {
 	slot := text.ShellWord(s.Slot)
+	if s.Action == restoreflow.Import && s.Need == restoreflow.Person && s.State != restoreflow.Failed {
+		return "cluster restore DIRECTORY on a node with such a token, or keyferry backup restore FILE --slot " + slot + " --key KEY"
+	}
+
 	// The restore does not repeat this step without a person. Name the command that performs the step's action by hand, or else the
 	// one that shows the slot.
 	if s.State == restoreflow.Failed || s.Need == restoreflow.Person {
