@@ -18,12 +18,17 @@ import (
 
 // followPlan marks the keys of a slot that the restore plan does not take from this backup. then returns the state in the backup.
 func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error), slot Slot) error {
-	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID {
+	if s.Backup.After == nil || m.Cluster.ID != s.Cluster.ID {
 		return nil
 	}
 
 	lost, planned := s.Backup.After.Slots[slot.Slot]
-	if !planned {
+	for i, k := range slot.Keys { // also after the checklist: the cluster has no other record of such a destruction
+		if lost.Keys[k.Key.Fingerprint].GivenUp && k.Chosen() {
+			slot.Keys[i].Deleted = "a later backup of the lost cluster says that it was destroyed or removed"
+		}
+	}
+	if !planned || !s.Unfinished() {
 		return nil
 	}
 
@@ -41,8 +46,6 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 		want, expected := lost.Keys[fp]
 		_, vanished := s.VanishedKey(slot.Slot, fp)
 		switch {
-		case want.GivenUp:
-			k.Deleted = "a later backup says that the cluster had destroyed or removed it"
 		case !ofLostCluster:
 		case vanished && taken.Other(fsm.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
 			k.Deleted = "it had vanished before the cluster was lost, and another key has its ID, or a label that they may not share"

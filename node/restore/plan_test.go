@@ -53,7 +53,11 @@ func TestKeysOfAnOlderBackupAfterTheRestoreOfACluster(t *testing.T) {
 		{"it had vanished", restored(vanished), former, ""},
 		{"it had vanished, and its ID is taken", restored(vanished), namesake, "another key has its ID"},
 		{"the backup has another history", restored(func(s *fsm.State) { s.Audit[0].Hash = "another" }), former, ""},
-		{"a later backup has given it up", restored(givenUp), awaited, "had destroyed or removed it"},
+		{"a later backup has given it up", restored(givenUp), awaited, "was destroyed or removed"},
+		{"and the restore is finished", restored(func(s *fsm.State) {
+			givenUp(s)
+			s.Backup.After.Finished = longAgo
+		}), awaited, "was destroyed or removed"},
 		{"the restore is finished", restored(func(s *fsm.State) { s.Backup.After.Finished = longAgo }), former, ""},
 		{"the backup is of another cluster", restored(func(s *fsm.State) { s.Cluster.ID = "another" }), former, ""},
 	} {

@@ -40,11 +40,16 @@ func MayClose(s *fsm.State, label string) bool {
 	for _, r := range []rule{{name: fsm.ItemSlots, left: inputs.slots}, {name: fsm.ItemKeys, left: inputs.keys},
 		{name: fsm.ItemNodes, left: inputs.nodes}, {name: fsm.ItemDestinations, left: inputs.destinations}} {
 		tasks, _ := r.left(f)
-		if !f.after.ItemDismissed(r.name) && slices.ContainsFunc(tasks, func(t Task) bool { return t.Slot == "" || t.Slot == label }) {
+		if f.waitsFor(r.name) && slices.ContainsFunc(tasks, func(t Task) bool { return t.Slot == "" || t.Slot == label }) {
 			return false
 		}
 	}
-	return f.isCopied(label) && (f.after.ItemDismissed(fsm.ItemBackup) || f.isBackedUp(label))
+	return f.isCopied(label) && (!f.waitsFor(fsm.ItemBackup) || f.isBackedUp(label))
+}
+
+// waitsFor reports whether the checklist has an item, and nobody has dismissed it.
+func (f inputs) waitsFor(item string) bool {
+	return !f.after.ItemDismissed(item) && !f.isOnlyForReal(item)
 }
 
 // isCopied reports whether each participating token of a slot has the keys that it is to get from the others.

@@ -122,6 +122,9 @@ func (p *Plan) warnOfOthers(base end, found survey, list []*file) {
 		case e.isCopyOf(base.file):
 		case base.isIn(e.State):
 			p.warn("%s continues this history. Its later changes to accounts, policies and slots are not restored.", e.FileName())
+			if keys := keysOnlyIn([]end{base}, []end{e}); len(keys) > 0 && !e.State.Unfinished() {
+				p.warn(`It no longer has %s. Those keys come back only if you name them in "keyferry backup restore".`, text.Some(keys, shownKeys))
+			}
 		default:
 			parallel = append(parallel, e)
 		}

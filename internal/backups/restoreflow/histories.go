@@ -30,6 +30,7 @@ type end struct {
 
 // A survey is the result of ordering some files.
 type survey struct {
+	of       []*file // set by surveyOf
 	ends     []end
 	aside    []asideEnd // ends that a restore does not begin from
 	unusable []unusableFile

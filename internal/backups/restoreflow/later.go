@@ -58,8 +58,9 @@ func (v survey) markCompared(list []*file) {
 func (f *Flow) surveyOf(ctx context.Context, outside, all []*file) survey {
 	f.planning.Lock()
 	defer f.planning.Unlock()
-	if f.survey == nil {
+	if f.survey == nil || !slices.Equal(f.survey.of, outside) { // the caller may have listed the files before the last one came
 		f.survey = new(f.findEnds(ctx, outside, all))
+		f.survey.of = outside
 	}
 	return *f.survey
 }
@@ -100,7 +101,7 @@ func reportsOn(s *fsm.State, ends []end) map[string][]fsm.ExpectKeys {
 	origin, known := s.Whole().EntryAt(after.Seq)
 	continues := func(e end) bool {
 		entry, kept := e.State.EntryAt(origin.Seq)
-		return known && kept && entry.Hash == origin.Hash
+		return known && kept && entry.Hash == origin.Hash && !e.isAttemptAt(after)
 	}
 
 	newest := slices.IndexFunc(ends, continues)
@@ -120,17 +121,25 @@ func reportsOn(s *fsm.State, ends []end) map[string][]fsm.ExpectKeys {
 	return reports
 }
 
+// isAttemptAt reports whether an end is from another, unfinished restore that began where this one did, or later. What it has not
+// restored says nothing about the lost cluster.
+func (e end) isAttemptAt(ours *fsm.Restored) bool {
+	theirs := e.State.Backup.After
+	return e.State.Unfinished() && (theirs.Backup == ours.Backup || theirs.Seq >= ours.Seq)
+}
+
 // reportOn compares the keys of one slot, and reports whether the checklist has to learn of the result.
 func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.ExpectKeys, due bool) {
 	recorded, known := s.Backup.After.Slots[label]
 	was := e.State.Slots[label].VacancyAfterLoss(e.Node)
-	report = fsm.ExpectKeys{Slot: label, Mode: was.Mode, Module: was.Module, File: e.FileName()}
-	if newest && e.Audit.Seq < recorded.AsOf { // another node has a later file
-		return report, false
-	}
+	report = fsm.ExpectKeys{Slot: label, Mode: was.Mode, Module: was.Module, File: e.FileName(), Isolated: e.State.Slots[label].Isolated,
+		Access: fsm.LostAccessOf(e.State, label)}
+
+	// Another node may have reported a later file, or one of another history. Then this one only offers its keys.
+	newest = newest && (recorded.AsOf == 0 || e.State.Includes("", recorded.AsOf, recorded.AsOfHash))
 	if newest {
 		report.AsOf = e.Audit.Seq
-		report.Access = fsm.LostAccessOf(e.State, label)
+		report.Hash = e.Audit.Hash
 	}
 
 	for id, k := range e.keys {
@@ -163,6 +172,17 @@ func (r *round) uncompared(label string) *file {
 		}
 	}
 	return nil
+}
+
+// leftOut names the keys of a slot that are not imported because a later backup has given them up.
+func (r *round) leftOut(label string) []string {
+	why := gaps{}
+	for fp, k := range r.s.Backup.After.Slots[label].Keys {
+		if k.GivenUp && !k.Dismissed && !r.s.KeyRevived(label, fp) {
+			why.add(source{FoundKey: slotKey{label, fp}.wanted(k)}, "left out, because a later backup says that it was destroyed or removed")
+		}
+	}
+	return why.sentences()
 }
 
 // unreadable says which files with keys of a slot cannot be compared although their recovery code was entered.

@@ -36,6 +36,9 @@ func TestOnlyTheNewestStateSaysWhichKeysAreWanted(t *testing.T) {
 	fork := lostCluster(rootKey)
 	base := later(fork)
 	between := withNewKey(base, leaked)
+	dismissing := restored(base)
+	dismissing.Cluster.Generation = "attempt"
+	dismissing.Backup.After.Slots[slot].Keys[rootKey.Fingerprint] = fsm.LostKey{Dismissed: true}
 
 	for _, c := range []struct {
 		name  string
@@ -47,6 +50,7 @@ func TestOnlyTheNewestStateSaysWhichKeysAreWanted(t *testing.T) {
 		{"a key of the restored state was destroyed", []*fsm.State{later(withDestroyed(base, rootKey))}, []string{"root given up"}},
 		{"a key was renamed", []*fsm.State{later(withKeys(base, renamed(rootKey, "root-2025")))}, []string{"root wanted"}},
 		{"another history", []*fsm.State{withNewKey(withDestroyed(fork, rootKey), webKey)}, []string{"web offered"}},
+		{"an attempt has dismissed a key", []*fsm.State{withNewPolicy(dismissing)}, nil},
 		{"two later histories", []*fsm.State{between, withNewKey(base, webKey)}, []string{"leaked offered", "web offered"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -88,6 +92,7 @@ func TestLaterFileIsComparedBeforeASlotIsDone(t *testing.T) {
 
 	recordedSlot := s.Backup.After.Slots[slot]
 	recordedSlot.AsOf = fsm.LastAuditSeq(base) + 1
+	recordedSlot.AsOfHash = later(base).Audit[recordedSlot.AsOf-1].Hash
 	s.Backup.After.Slots[slot] = recordedSlot
 	m.unlock(recoveryCode)
 	if got := m.reported(); len(got) > 0 {
@@ -96,4 +101,23 @@ func TestLaterFileIsComparedBeforeASlotIsDone(t *testing.T) {
 
 	m.Stop()
 	checkStep(t, m.round().lastStep(s.Slots[slot]), Done, "", "The token has 1 key")
+}
+
+// Another node has reported the longer of two later histories.
+func TestSecondLaterHistoryOnlyOffersItsKeys(t *testing.T) {
+	t.Parallel()
+	base := lostCluster(rootKey)
+	reported := later(later(withNewPolicy(base)))
+	s := restored(base)
+	recordedSlot := s.Backup.After.Slots[slot]
+	recordedSlot.AsOf = fsm.LastAuditSeq(reported)
+	recordedSlot.AsOfHash = reported.Audit[recordedSlot.AsOf-1].Hash
+	s.Backup.After.Slots[slot] = recordedSlot
+
+	m := newMember(t, s)
+	m.add(archive{state: withNewKey(withDestroyed(base, rootKey), webKey)})
+	m.unlock(recoveryCode)
+	if got := m.reported(); !slices.Equal(got, []string{"web offered"}) {
+		t.Errorf("got %q, want only the offer", got)
+	}
 }

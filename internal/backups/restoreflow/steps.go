@@ -65,7 +65,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 			step = waiting(step.Action, Account, "A crypto officer of this slot has to log in and continue.")
 		}
 		step.Slot = label
-		step.Problems = append(step.Problems, r.unreadable(label)...)
+		step.Problems = slices.Concat(step.Problems, r.leftOut(label), r.unreadable(label))
 		steps = append(steps, r.after(step, r.attempts[step.task()]))
 	}
 

@@ -325,7 +325,8 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 		return refuse("no-card", CardCheck(c.Point))
 	case from != c.From:
 		return refuse("custodian-cards-changed", cmp.Or(from, c.From))
-	// At least one share must change hands. Otherwise no policy would apply, and the card would get the account's next shares.
+	// A hand-over needs approvals only for the access that it widens (access_widening.go). Without a share that changes hands it would
+	// need none, although the card gets the account's next shares.
 	case !slices.ContainsFunc(shares, func(share SlotShare) bool { return share.Account != c.Account }):
 		return refuse("card-without-shares", CardCheck(c.Point))
 	case len(s.Custodians[c.Account].Cards) > 0: // the first card must authorize a second: see AddCustodianCard

@@ -29,7 +29,9 @@ func checklistAll(s *State) {
 
 	slot := after.Slots["payments"]
 	slot.Later = true
+	slot.Isolated = true
 	slot.AsOf = 2
+	slot.AsOfHash = "hash"
 	slot.Access.Tokens = []LostToken{{Node: "node1", Mode: Manual, Kept: true, Adopted: true, Level: 3, Closed: true}}
 	slot.Access.Grants = []LostGrant{{Way: "role", Name: "anna", Members: ListOf("anna"), Together: 2, Approvals: 1, Terms: "digest"}}
 	slot.Accepted = []string{"digest"}

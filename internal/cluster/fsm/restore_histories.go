@@ -83,16 +83,18 @@ type ExpectedKey struct {
 // ExpectKeys is a node's report on a verified backup that the restored state does not include. It changes only what the checklist
 // waits for: importing a key still takes a person, and the approvals for that.
 type ExpectKeys struct {
-	Slot   string `json:"slot"`
-	Mode   string `json:"mode,omitempty"` // of the slot's token, in case the restored state lacks the slot
-	Module string `json:"module,omitempty"`
-	File   string `json:"file"` // the name of the backup
+	Slot     string `json:"slot"`
+	Mode     string `json:"mode,omitempty"` // of the slot's token, in case the restored state lacks the slot
+	Module   string `json:"module,omitempty"`
+	Isolated bool   `json:"isolated,omitempty"`
+	File     string `json:"file"` // the name of the backup
 
 	// AsOf is the number of the backup's last audit entry, if it continues the restored backup. Otherwise it is 0, and the keys are offered.
 	AsOf uint64        `json:"as_of,omitempty"`
+	Hash string        `json:"hash,omitempty"` // of that entry
 	Keys []ExpectedKey `json:"keys,omitempty"`
 
-	Access LostAccess `json:"access,omitzero"` // counts only with AsOf
+	Access LostAccess `json:"access,omitzero"` // counts only with AsOf, or for a slot that the checklist lacks
 }
 
 func (c *ExpectKeys) Kind() string               { return restoreExpect }
@@ -101,6 +103,7 @@ func (c *ExpectKeys) describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ExpectKeys) validate() error {
 	return check(checkLabel(c.Slot), c.Access.validate(), checkText("mode", c.Mode, maxText), checkText("module", c.Module, maxText),
+		optional(c.Hash, checkHash("hash of the audit entry", c.Hash)),
 		checkText("the file name of the backup", c.File, maxText), checkRange("number of keys", len(c.Keys), 0, maxPackageKeys),
 		checkEach(c.Keys, func(e ExpectedKey) error { return check(checkFingerprint(e.Fingerprint), e.Key.validate()) }))
 }
@@ -133,11 +136,16 @@ func (c *ExpectKeys) apply(s *State, m Meta) error {
 		return nil
 	}
 
-	if c.AsOf != 0 && len(c.Access.Tokens) > 0 {
+	if (c.AsOf != 0 || !known) && len(c.Access.Tokens) > 0 {
 		slot.Access = c.Access
 	}
 
-	slot.AsOf = max(slot.AsOf, c.AsOf)
+	slot.Isolated = slot.Isolated || (slot.Later && c.Isolated)
+	if c.AsOf != 0 {
+		slot.AsOf = c.AsOf
+		slot.AsOfHash = c.Hash
+	}
+
 	slot.Keys = maps.Clone(slot.Keys)
 	if slot.Keys == nil && len(c.Keys) > 0 {
 		slot.Keys = map[string]LostKey{}

@@ -72,3 +72,21 @@ func TestKeyThatALaterBackupHasGivenUpNeedsADecision(t *testing.T) {
 		t.Error("the dismissal has decided nothing")
 	}
 }
+
+func TestSlotOfAnotherHistoryKeepsItsProtections(t *testing.T) {
+	s := play(t, new(State), history()...)
+	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"}}
+	report := &ExpectKeys{Slot: "vault", Isolated: true, Keys: []ExpectedKey{{"lost-1", LostKey{Label: "root", Guard: Shared}}}}
+	s = play(t, s, step{"node1", Actor{Kind: ByNode, Name: "node1"}, report})
+
+	s.Accounts = with(s.Accounts, "outsider", Account{Name: "outsider", Roles: []RoleGrant{{Role: CryptoOfficer}}})
+	outsider := Actor{Kind: ByAccount, Name: "outsider"}
+	if _, shown := new(Views).For(s, outsider).Backup.After.Slots["vault"]; shown || s.Sees(outsider, "vault") {
+		t.Error("an account without a role for the isolated slot sees it")
+	}
+
+	s.Slots = with(s.Slots, "vault", Slot{Label: "vault", Seats: map[string]Seat{"node1": {Node: "node1", Mode: Generated}}})
+	if !s.WeakensKey("vault", "node1", "lost-1") {
+		t.Error("the custodians' key goes to a generated token without a decision")
+	}
+}

@@ -88,7 +88,8 @@ func (s *State) WeakensKey(label, node, fp string) bool {
 	if !seated || !k.NeedsMoreThan(seat.vacancy()) {
 		return false
 	}
-	if lost.AsOf > 0 && s.Unfinished() { // the mode is that of the restored backup, and a later one may have had a stricter one
+	// The mode is that of the restored backup, and a later one or another history may have had a stricter one.
+	if (lost.AsOf > 0 || lost.Later || k.Offered) && s.Unfinished() {
 		return true
 	}
 

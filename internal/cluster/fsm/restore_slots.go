@@ -14,8 +14,10 @@ type LostSlot struct {
 	Module string             `json:"module"`
 	Keys   map[string]LostKey `json:"keys,omitempty"` // by fingerprint: those of all nodes, except keys that were to be destroyed
 
-	Later bool   `json:"later,omitempty" since:"7"` // the restored backup lacks the slot, and another one has it
-	AsOf  uint64 `json:"as_of,omitempty" since:"7"` // the last audit entry of a later backup that has decided which keys are wanted
+	Later    bool   `json:"later,omitempty" since:"7"`      // the restored backup lacks the slot, and another one has it
+	Isolated bool   `json:"isolated,omitempty" since:"7"`   // with Later: it was isolated, so its keys stay hidden until it is created
+	AsOf     uint64 `json:"as_of,omitempty" since:"7"`      // the last audit entry of a later backup that has decided which keys are wanted
+	AsOfHash string `json:"as_of_hash,omitempty" since:"7"` // the hash of that entry
 
 	Access   LostAccess `json:"access,omitzero" since:"7"`
 	Accepted []string   `json:"accepted,omitempty" since:"7"` // identifies the wider access that a person has accepted

@@ -46,7 +46,7 @@ func (c *SetIsolation) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// isIsolated reports whether the slot with a label is isolated or, if there is none now, a removed one was.
+// isIsolated reports whether the slot with a label is isolated or, if there is none now, a removed or lost one was.
 func (s *State) isIsolated(label string) bool {
 	if slot, there := s.Slots[label]; there {
 		return slot.Isolated
@@ -56,7 +56,7 @@ func (s *State) isIsolated(label string) bool {
 			return true
 		}
 	}
-	return false
+	return s.lostSlot(label).Isolated
 }
 
 // Reaches reports whether the role applies to a slot.

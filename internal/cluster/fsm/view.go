@@ -43,6 +43,15 @@ func (s *State) hiddenFrom(a Actor) (list []string) {
 			}
 		}
 	}
+
+	if s.Backup.After != nil {
+		for label, lost := range s.Backup.After.Slots {
+			if lost.Isolated && !s.Sees(a, label) {
+				list = append(list, label)
+			}
+		}
+	}
+
 	slices.Sort(list)
 	return slices.Compact(list)
 }
