@@ -89,6 +89,7 @@ func roundTrip[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange
 	s := n.slot
 	usePool := true
 	var firstRejection error // the node's answer to the first certificate, once the other one is being tried
+	triedPrevious := false
 
 	for {
 		if x.conn == nil {
@@ -129,7 +130,8 @@ func roundTrip[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange
 		client := s.client.Load()
 		code := p11client.CodeOf(err)
 		usedCurrent := c.certificate == client.Certificate
-		tryPrevious := usedCurrent && code == p11client.UnknownClient && client.Previous != nil && firstRejection == nil
+		triedPrevious = triedPrevious || !usedCurrent // watch may have gone back to the current certificate before the second attempt
+		tryPrevious := usedCurrent && code == p11client.UnknownClient && client.Previous != nil && !triedPrevious
 		oldRejected := !usedCurrent && (code == p11client.UnknownClient || code == p11client.Expired)
 
 		s.mu.Lock()
@@ -145,7 +147,7 @@ func roundTrip[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange
 		if !tryPrevious && !oldRejected {
 			return reply, err
 		}
-		if firstRejection != nil { // the node has rejected both certificates
+		if firstRejection != nil && !tryPrevious { // the node has rejected both certificates
 			return reply, firstRejection
 		}
 		firstRejection = err

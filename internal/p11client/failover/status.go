@@ -28,13 +28,13 @@ func (s *Slot) Probe(ctx context.Context) []NodeState {
 	for i, n := range nodes {
 		wg.Go(func() {
 			start := time.Now()
-			welcome, err := n.hello(ctx, RetryTimeout)
+			r := n.exchangeHello(ctx, RetryTimeout)
 
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			states[i] = NodeState{Name: n.name, Address: n.routes[0].Address, Welcome: welcome, Err: err, Took: time.Since(start),
-				Previous: n.clientCertificate() != s.client.Load().Certificate}
-			if nodeAnswered(err) {
+			states[i] = NodeState{Name: n.name, Address: n.routes[0].Address, Welcome: r.reply, Err: r.err, Took: time.Since(start),
+				Previous: r.err == nil && r.exchange.certificate != s.client.Load().Certificate}
+			if nodeAnswered(r.err) {
 				states[i].Address = n.lastAddress
 			}
 		})

@@ -29,11 +29,18 @@ var helloFrame, _ = p11client.OpHello.Encode(nil, p11client.None{})
 // hello asks the node for its state, and waits at most for timeout. The request itself goes on in the background until
 // helloTimeout, so a node that only misses a shorter timeout does not count as down.
 func (n *node) hello(ctx context.Context, timeout time.Duration) (p11client.Welcome, error) {
+	r := n.exchangeHello(ctx, timeout)
+	return r.reply, r.err
+}
+
+// exchangeHello is hello with the exchange, which has the client certificate that the node has answered to.
+func (n *node) exchangeHello(ctx context.Context, timeout time.Duration) result[p11client.Welcome] {
 	results := make(chan result[p11client.Welcome], 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(n.ctx, helloTimeout)
 		defer cancel()
-		welcome, err := roundTrip(ctx, p11client.OpHello, &exchange{node: n, frame: helloFrame})
+		x := exchange{node: n, frame: helloFrame}
+		welcome, err := roundTrip(ctx, p11client.OpHello, &x)
 		if nodeAnswered(err) {
 			n.slot.mu.Lock()
 			n.answeredHello = true
@@ -41,16 +48,16 @@ func (n *node) hello(ctx context.Context, timeout time.Duration) (p11client.Welc
 			n.abilities = cmp.Or(welcome.Abilities, n.abilities)
 			n.slot.mu.Unlock()
 		}
-		results <- result[p11client.Welcome]{reply: welcome, err: err}
+		results <- result[p11client.Welcome]{reply: welcome, exchange: x, err: err}
 	}()
 
 	select {
 	case r := <-results:
-		return r.reply, r.err
+		return r
 	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
-	return p11client.Welcome{}, errNoAnswer
+	return result[p11client.Welcome]{err: errNoAnswer}
 }
 
 // reachable reports whether the node answers a hello now. A node that is known to be down is not asked.
