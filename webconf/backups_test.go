@@ -150,7 +150,7 @@ func restorePages(text string) (list []base.Page) {
 
 	changes := []restoreflow.Change{{Time: v.Created, By: "account/" + text, Act: "key.create", Object: text}}
 	histories := []restoreflow.History{
-		{ID: text, File: files[0], Nodes: texts, Keys: texts, Changed: 3, Changes: changes},
+		{ID: text, File: files[0], Nodes: texts, Keys: texts, Destroyed: texts, Changed: 3, Changes: changes},
 		{ID: "93ca9e47", File: files[0], Nodes: texts},
 	}
 	chosen := *plan

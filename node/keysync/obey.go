@@ -46,15 +46,20 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 		if !y.around.Slots.IsOpen(label) {
 			continue
 		}
-		if prints := SealsDue(s, label, me); len(prints) > 0 {
+		if prints := sealsDue(s, label, me); len(prints) > 0 {
 			begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 		}
 	}
 	return again
 }
 
-// SealsDue returns the keys that a node is to seal as soon as their slot is active, in order.
-func SealsDue(s *fsm.State, label, node string) []string {
+// HasKeysToSeal reports whether this node is about to seal keys of a slot.
+func (y *engine) HasKeysToSeal(s *fsm.State, label string) bool {
+	return len(sealsDue(s, label, y.h.Name())) > 0
+}
+
+// sealsDue returns the keys that a node is to seal as soon as their slot is active, in order.
+func sealsDue(s *fsm.State, label, node string) []string {
 	if heldByRestore(s, label) {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/keysync"
 )
 
 // closeSlots deactivates each such slot on this node, after its keys are sealed again. If that fails, the checklist still asks for it.
@@ -16,7 +15,7 @@ func (rs *Restores) closeSlots(ctx context.Context, s *fsm.State) {
 	me := rs.h.Name()
 	for label := range s.Backup.After.Slots {
 		due := slices.Contains(s.Reopened(label), me) && checklist.MayClose(s, label)
-		if !due || len(keysync.SealsDue(s, label, me)) > 0 || hasClosed(s, label, me) {
+		if !due || rs.around.HasKeysToSeal(s, label) || hasClosed(s, label, me) {
 			continue
 		}
 		if _, err := rs.around.Slots.Token(label); err != nil { // it is closed, and the cluster is about to learn of that

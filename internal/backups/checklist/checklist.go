@@ -73,7 +73,9 @@ const (
 	RestoreKey   Need = "restore-key"   // from the uploaded file
 	OtherBackup  Need = "other-backup"  // the uploaded file does not have the key
 	VendorBackup Need = "vendor-backup" // Keyferry could not copy the key from its HSM
-	Decide       Need = "decide"        // the backups disagree about a key
+	Decide       Need = "decide"        // whether to restore a key of another history
+	Destroy      Need = "destroy-key"   // or keep it, although a later backup has given it up
+	CopyKeys     Need = "copy-keys"     // from the nodes that have them
 	Enable       Need = "enable-account"
 	Resume       Need = "resume-client"
 	Join         Need = "join"

@@ -118,7 +118,7 @@ func (f inputs) keys() (tasks []Task, summary string) {
 				tasks = append(tasks, t)
 			}
 			if f.s.KeyRevived(label, fp) {
-				revived = append(revived, Task{Name: cmp.Or(k.Label, acts.Short(fp)), Slot: label, Fingerprint: fp, Need: Decide,
+				revived = append(revived, Task{Name: cmp.Or(k.Label, acts.Short(fp)), Slot: label, Fingerprint: fp, Need: Destroy,
 					Command: command("keys destroy", label, fp),
 					Text:    "It is back, but a later backup says that the lost cluster had destroyed or removed it. Destroy it, or dismiss it to keep it."})
 			}
@@ -154,7 +154,7 @@ func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
 	destination, file, _ := strings.Cut(k.Stored, "/")
 	switch {
 	case k.Offered:
-		return Decide, `Only another history of the cluster has it. Restore it with "keyferry cluster restore --other-keys", or dismiss it.`
+		return Decide, "Only another history of the cluster has it. Continue the restore with the keys of other histories (--other-keys), or dismiss it."
 	case f.awaitsGuards(slot, fp):
 		return Decide, fmt.Sprintf("It was only on tokens in %s mode, and waits for such a token. "+
 			`To restore it to a less protected one, name it in "keyferry backup restore", which needs a security officer.`, k.Guard)
@@ -229,6 +229,9 @@ func (f inputs) nodes() (tasks []Task, summary string) {
 		}
 	}
 
+	if copies := f.copies(); len(copies) > 0 {
+		return append(tasks, copies...), cmp.Or(summary, "Some tokens lack keys that they had.")
+	}
 	return tasks, summary
 }
 

@@ -122,7 +122,7 @@ func (p *Plan) warnOfOthers(base end, found survey, list []*file) {
 		case e.isCopyOf(base.file):
 		case base.isIn(e.State):
 			p.warn("%s continues this history. Its later changes to accounts, policies and slots are not restored.", e.FileName())
-			if keys := keysOnlyIn([]end{base}, []end{e}); len(keys) > 0 && !e.State.Unfinished() {
+			if keys := keyNames([]end{base}, func(id slotKey) bool { return !e.has(id) }); len(keys) > 0 && !e.State.Unfinished() {
 				p.warn(`It no longer has %s. Those keys come back only if you name them in "keyferry backup restore".`, text.Some(keys, shownKeys))
 			}
 		default:
@@ -135,6 +135,9 @@ func (p *Plan) warnOfOthers(base end, found survey, list []*file) {
 	}
 	if keys := keysOnlyIn(parallel, []end{base}); len(keys) > 0 {
 		p.warn("Only another history has %s. The restore offers those keys afterwards.", text.Some(keys, shownKeys))
+	}
+	if keys := keysDestroyedIn(parallel, []end{base}); len(keys) > 0 {
+		p.warn("Another history has destroyed %s. This restore brings those keys back: destroy them again if the reason still holds.", text.Some(keys, shownKeys))
 	}
 
 	if !base.State.Unfinished() {

@@ -21,7 +21,7 @@ var routineActs = []string{
 // restoringActs are the steps of a restore. A second restore takes them again.
 var restoringActs = []string{
 	"cluster.restore", "backup.code", "backup.restore", "domain.join", "domain.relock", "domain.set", "module.register", "node.admit",
-	"seat.put", "slot.create", "slot.deactivate", "slot.prepare", "slot.share", "sync.import",
+	"seat.put", "slot.create", "slot.deactivate", "slot.prepare", "slot.share", "sync.import", "sync.release",
 }
 
 // nodeChanges are the changes that nodes record in their own name.

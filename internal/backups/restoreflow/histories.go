@@ -137,7 +137,7 @@ func hasOtherKeys(tokens map[string]fsm.Inventory, lost fsm.LostSlot) bool {
 // share something that a third lacks.
 func (v *survey) dropEmpty() {
 	for i := len(v.ends) - 1; i >= 0 && len(v.ends) > 1; i-- {
-		if h := v.describe(i); len(h.Keys) == 0 && h.Changed == 0 {
+		if h := v.describe(i); len(h.Keys)+len(h.Destroyed)+h.Changed == 0 {
 			v.aside = append(v.aside, asideEnd{v.ends[i].file, "It has no key and no change that the others lack."})
 			v.ends = slices.Delete(v.ends, i, i+1)
 		}
@@ -146,12 +146,13 @@ func (v *survey) dropEmpty() {
 
 // A History is one of several that the backups of a cluster have.
 type History struct {
-	ID      string   `json:"id"`
-	File    File     `json:"file"` // its last backup
-	Nodes   []string `json:"nodes"`
-	Keys    []string `json:"keys,omitempty"`    // those that no other history has, as "slot/label"
-	Changed int      `json:"changed"`           // the number of changes that no other history has
-	Changes []Change `json:"changes,omitempty"` // the last of them, the oldest first
+	ID        string   `json:"id"`
+	File      File     `json:"file"` // its last backup
+	Nodes     []string `json:"nodes"`
+	Keys      []string `json:"keys,omitempty"`      // those that no other history has, as "slot/label"
+	Destroyed []string `json:"destroyed,omitempty"` // the keys that it has destroyed, and that another history still has
+	Changed   int      `json:"changed"`             // the number of changes that no other history has
+	Changes   []Change `json:"changes,omitempty"`   // the last of them, the oldest first
 }
 
 // A Change is an entry of the audit log.
@@ -171,6 +172,9 @@ const (
 // KeyNames lists the first keys that only this history has.
 func (h History) KeyNames() string { return text.Some(h.Keys, shownKeys) }
 
+// DestroyedNames lists the first keys that only this history has destroyed.
+func (h History) DestroyedNames() string { return text.Some(h.Destroyed, shownKeys) }
+
 // Earlier returns the number of changes that Changes leaves out.
 func (h History) Earlier() int { return h.Changed - len(h.Changes) }
 
@@ -181,7 +185,8 @@ func (f *file) historyID() string { return f.Audit.Hash[:min(idLength, len(f.Aud
 func (v survey) describe(i int) History {
 	e := v.ends[i]
 	others := slices.Delete(slices.Clone(v.ends), i, i+1)
-	h := History{ID: e.historyID(), File: e.view(), Nodes: slices.Sorted(maps.Keys(e.State.Nodes)), Keys: keysOnlyIn([]end{e}, others)}
+	h := History{ID: e.historyID(), File: e.view(), Nodes: slices.Sorted(maps.Keys(e.State.Nodes)), Keys: keysOnlyIn([]end{e}, others),
+		Destroyed: keysDestroyedIn([]end{e}, others)}
 
 	var fork uint64
 	for _, other := range others {
@@ -196,16 +201,36 @@ func (v survey) describe(i int) History {
 	return h
 }
 
-// keysOnlyIn names the keys of some ends that none of the others has.
+// keysOnlyIn names the keys of some ends that none of the others has, or has destroyed.
 func keysOnlyIn(some, others []end) []string {
+	return keyNames(some, func(id slotKey) bool {
+		return !slices.ContainsFunc(others, func(other end) bool { return other.has(id) || other.hasDestroyed(id) })
+	})
+}
+
+// keysDestroyedIn names the keys that one of some ends has destroyed, and one of the others has.
+func keysDestroyedIn(some, others []end) []string {
+	return keyNames(others, func(id slotKey) bool {
+		return slices.ContainsFunc(some, func(e end) bool { return e.hasDestroyed(id) })
+	})
+}
+
+func (e end) has(id slotKey) bool {
+	_, found := e.keys[id]
+	return found
+}
+
+func (e end) hasDestroyed(id slotKey) bool {
+	_, destroyed := e.State.Destruction(id.slot, id.fingerprint)
+	return destroyed
+}
+
+// keyNames returns "slot/label" for the keys of some ends that match, in order.
+func keyNames(ends []end, matches func(slotKey) bool) []string {
 	names := map[slotKey]string{}
-	for _, e := range some {
+	for _, e := range ends {
 		for id, k := range e.keys {
-			has := func(other end) bool {
-				_, found := other.keys[id]
-				return found
-			}
-			if !slices.ContainsFunc(others, has) {
+			if matches(id) {
 				names[id] = id.slot + "/" + keyName(k.Label, id.fingerprint)
 			}
 		}

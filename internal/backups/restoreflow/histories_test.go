@@ -137,3 +137,20 @@ func TestRehearsalIsNeverTheBase(t *testing.T) {
 	}
 	checkText(t, "error", []string{err.Error()}, "is from a rehearsal")
 }
+
+func TestKeyThatOneHistoryHasDestroyedIsNoAssetOfTheOther(t *testing.T) {
+	t.Parallel()
+	fork := lostCluster(rootKey)
+	m := newMachine(t)
+	m.add(archive{state: later(later(withDestroyed(fork, rootKey))), day: 1})
+	other := m.add(archive{state: withNewKey(fork, webKey)})
+
+	h := m.unlockedPlan().Histories
+	if len(h) != 2 || !slices.Equal(h[0].Destroyed, []string{slot + "/root"}) || !slices.Equal(h[1].Keys, []string{slot + "/web"}) {
+		t.Fatalf("got %+v, want one history that has destroyed root, and one that has web", h)
+	}
+	if err := m.ChooseHistory(other); err != nil {
+		t.Fatal(err)
+	}
+	checkText(t, "warnings", m.view(console).Plan.Warnings, "Another history has destroyed "+slot+"/root")
+}

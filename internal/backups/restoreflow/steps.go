@@ -360,6 +360,8 @@ func (r *round) lastStep(slot fsm.Slot) Step {
 		return Step{State: Done, Text: "The token has " + text.Plural(len(own.Keys), "key") + "."}
 	case slot.Sync.Mode == fsm.Automatic:
 		return pending(Copy, lacks, func(context.Context) error { return nil })
+	case slot.Sync.Mode == fsm.OnApproval:
+		return r.releaseStep(slot, lacks)
 	}
 
 	return waiting(Copy, Person, lacks+" This slot is not synchronized automatically.")

@@ -55,7 +55,7 @@ const (
 	Done    State = "done"
 )
 
-// Action is what a step does: "compare", "create", "activate", "share", "admit", "relock", "join", "list", "import" or "copy".
+// Action is what a step does: "compare", "create", "activate", "share", "admit", "relock", "join", "list", "import", "release" or "copy".
 type Action string
 
 // The actions, in the order in which a token takes them.
@@ -69,6 +69,7 @@ const (
 	Join     Action = "join"
 	List     Action = "list"
 	Import   Action = "import"
+	Release  Action = "release"
 	Copy     Action = "copy"
 )
 

@@ -30,7 +30,7 @@ type LostToken struct {
 
 func (t LostToken) strictness() int { return Vacancy{Mode: t.Mode, Kept: t.Kept}.strictness() }
 
-// A LostGrant is the part of an access.Grant that a restore has to preserve.
+// A LostGrant is one way to the keys of a slot, as far as a restore has to preserve it.
 type LostGrant struct {
 	Way       string       `json:"way"`
 	Name      string       `json:"name,omitempty"`

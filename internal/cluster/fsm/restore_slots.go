@@ -39,7 +39,7 @@ type LostKey struct {
 	Offered bool `json:"offered,omitempty" since:"7"`  // only another history has it, so a person decides whether to restore it
 	GivenUp bool `json:"given_up,omitempty" since:"7"` // a later backup says that the cluster had destroyed or removed it
 
-	Guard  string       `json:"guard,omitempty" since:"7"`  // Manual or Shared: the mode of the least guarded token that had it; else empty
+	Guard  string       `json:"guard,omitempty" since:"7"`  // Manual or Shared: the mode of the least protected token that had it; else empty
 	Only   List[string] `json:"only,omitzero" since:"7"`    // the nodes that had it, if it was not copied automatically and others lacked it
 	Sealed bool         `json:"sealed,omitempty" since:"7"` // it was non-extractable, or its client was about to have it made so
 }

@@ -51,6 +51,7 @@ var otherActs = []struct {
 	{MayManageNodes, "identity.request identity.rekey identity.renew identity.code owner.make node.configure notification.test"},
 	{MayManageNodes, "identity.revive node.locate audit.import audit.accept-gap"},
 	{MayManageNodes, "cluster.rejoin"}, // it needs two histories, and the search has one
+	{MayManageNodes, "cluster.leave"},  // only a cluster without keys ends that way
 	{MayExportAudit, "audit.export"},
 	{MayKeepAccount, "session.end card.answer card.pin custody.ask-card"},
 }

@@ -85,6 +85,12 @@ func taskLink(t checklist.Task) (path, action string) {
 		return "/new-slot?label=" + url.QueryEscape(t.Slot), "Create slot"
 	case checklist.OpenSlot, checklist.AdmitToken:
 		return paths.Slot(t.Slot), "Show slot"
+	case checklist.CopyKeys:
+		return paths.Slot(t.Slot), "Show slot"
+	case checklist.Decide:
+		return base.RestoreFlowPath, "Continue restore"
+	case checklist.Destroy:
+		return paths.Key(t.Slot, t.Fingerprint), "Show key"
 	case checklist.ShareCode:
 		return paths.Custody(t.Slot), "Choose custodians"
 	case checklist.JoinDomain:

@@ -5,7 +5,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-type leaveView struct {
+// A LeaveView is the data of the page on which the only node of a cluster leaves it.
+type LeaveView struct {
 	Node, Cluster string
 	Obstacle      string // why the node cannot leave; empty if it can
 	Slots         bool   // the node has some
@@ -16,7 +17,7 @@ type leaveView struct {
 func leavePage(c *base.Call) error { return showLeave(c, base.NewForm("leave", nil)) }
 
 func showLeave(c *base.Call, f *base.Form) error {
-	v := leaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Slots: len(c.Member.Slots.Here()) > 0}
+	v := LeaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Slots: len(c.Member.Slots.Here()) > 0}
 	if err := c.Member.CheckDissolve(c.Request().Context()); acts.IsRefusal(err) {
 		v.Obstacle = err.Error()
 	} else if err != nil {
@@ -27,7 +28,7 @@ func showLeave(c *base.Call, f *base.Form) error {
 
 // leaveCluster answers with a page instead of a redirect, because the console starts again with another certificate.
 func leaveCluster(c *base.Call) error {
-	v := leaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Done: true}
+	v := LeaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Done: true}
 	return c.ConfirmByName("leave", v.Cluster, "Type %s to confirm.", showLeave, func(*base.Form) error {
 		if err := c.Member.Dissolve(c.Request().Context(), c.Actor); err != nil {
 			return err

@@ -61,6 +61,9 @@ func historyRows(p *restoreflow.Plan, row func(...any)) {
 		if len(h.Keys) > 0 {
 			row("  Keys that only it has: " + h.KeyNames())
 		}
+		if len(h.Destroyed) > 0 {
+			row("  Keys that only it has destroyed: " + h.DestroyedNames())
+		}
 		if h.Changed > 0 {
 			row("  Changes that only it has:")
 		}

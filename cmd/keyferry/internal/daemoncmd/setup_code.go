@@ -25,7 +25,7 @@ valid for 24 hours and replaces the previous one.`,
 			}
 			row("Setup code", f.Code)
 			if f.For == "node" {
-				row("Valid for", "creating a cluster or joining one, in a browser")
+				row("Valid for", "creating, joining or restoring a cluster, in a browser")
 			} else {
 				row("Valid for", "creating the first administrator, in a browser")
 			}

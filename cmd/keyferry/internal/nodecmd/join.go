@@ -86,7 +86,8 @@ func NoteLackingSlots(ctx context.Context, a *base.App) {
 	case err != nil:
 		a.Note(`A node gets keys only in its own slots. To create those that this one lacks, run "keyferry slots create --all".`)
 	case len(lacking) > 0 && isRestoring(ctx, a):
-		a.Note(`The cluster is being restored. To give this node its slots and keys, run "keyferry cluster restore".`)
+		a.Note(`The cluster is being restored. If that restore includes this node, it gets its slots and keys automatically. ` +
+			`Otherwise, run "keyferry cluster restore".`)
 	case len(lacking) > 0:
 		a.Note(fmt.Sprintf(`This node lacks %s, and gets no keys there: %s. To create them all, run "keyferry slots create --all".`,
 			base.Count(len(lacking), "slot"), strings.Join(lacking, ", ")))
