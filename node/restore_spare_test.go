@@ -169,3 +169,37 @@ func TestSpareCardAfterTheLossOfAll(t *testing.T) {
 	giveCards(t, m, *v.Cards, cards[1], spare)
 	nodetest.Eventually(t, "the key is back", func() bool { return len(m.State().Keys["demo"]["node1"].Keys) == 1 })
 }
+
+// A waiting request shows its lock. With copies in it, the spare would open backups although nobody has approved it.
+func TestSpareCardGetsNoShareBeforeItIsApproved(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	ctx := t.Context()
+	recoveryCode(t, m)
+	anna := requireCards(t, m)[0]
+	original := need(backups.FindCard(m.State(), checkOf(anna)))(t)
+	register := func(key *ecdh.PrivateKey) fsm.BackupCard {
+		asked := need(m.Backups.AskCard(console, original.Holder))(t)
+		return need(m.Backups.RegisterSpare(ctx, console, cardAnswers(t, asked.Text, key), original))(t)
+	}
+
+	chosenKey := need(ecdh.P384().GenerateKey(rand.Reader))(t)
+	if err := m.Backups.ChooseSpare(ctx, console, original, register(chosenKey)); err != nil {
+		t.Fatal(err)
+	}
+
+	spare := register(need(ecdh.P384().GenerateKey(rand.Reader))(t))
+	asked := need(m.Backups.AskCopy(ctx, console, original, spare))(t)
+	threePeople(t, m)
+	need(m.Cluster.Apply(ctx, &fsm.SetPolicy{Act: "backup.cards", Needs: 1, Role: fsm.SecurityOfficer}, console))(t)
+
+	if _, err := m.Backups.CopyCard(ctx, console, cardAnswers(t, asked.Text, anna)); !acts.IsRefusal(err) || len(m.State().Approvals) > 0 {
+		t.Errorf("the copy: %v, with %d requests for approval", err, len(m.State().Approvals))
+	}
+	if _, err := m.Backups.AskCopy(ctx, console, original, spare); !acts.IsRefusal(err) {
+		t.Errorf("the request to the original: %v", err)
+	}
+	if m.Backups.MustChooseFirst(console, original, register(chosenKey)) {
+		t.Error("a card that is chosen already has to be chosen again")
+	}
+}

@@ -90,6 +90,9 @@ func (b *Backups) AskCopy(ctx context.Context, actor fsm.Actor, original, spare 
 	if err := b.checkPair(s, original, spare); err != nil {
 		return CardRequest{}, err
 	}
+	if b.MustChooseFirst(actor, original, spare) {
+		return CardRequest{}, errChooseFirst(spare)
+	}
 
 	for i, lock := range locks {
 		if fsm.BackupOpens("", lock) != fsm.BackupOpens("", s.Backup.Cards.Lock) && !isEarlierLock(s, lock) {
@@ -223,22 +226,13 @@ func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) 
 	if err := b.checkPair(s, original, spare); err != nil {
 		return spare, err
 	}
-
-	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest()}
-	if cmd.Lock, err = lockWithCopies(s.Backup.Cards.Lock, t); err != nil {
-		return spare, err
+	if b.MustChooseFirst(actor, original, spare) {
+		return spare, errChooseFirst(spare)
 	}
 
-	// The cluster numbers the shares in the order of the cards.
-	spare.Share = original.Share
-	known[spare.Check()] = spare
-	for share := 1; share <= hsm.MaxShares; share++ {
-		for _, k := range s.Backup.Cards.Known {
-			if known[k.Check()].Share == share {
-				cmd.Cards = append(cmd.Cards, k.Point)
-				cmd.Holders = append(cmd.Holders, k.Holder)
-			}
-		}
+	cmd := withSpare(s, original, spare)
+	if cmd.Lock, err = lockWithCopies(s.Backup.Cards.Lock, t); err != nil {
+		return spare, err
 	}
 
 	if KnowsLock(b.h.Store, s.Backup) {
@@ -249,6 +243,52 @@ func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) 
 
 	s.Spare(cmd)
 	return spare, b.h.Apply(ctx, cmd, actor)
+}
+
+// withSpare returns the command that chooses the current cards and a registered spare. It has no lock yet.
+func withSpare(s *fsm.State, original, spare fsm.BackupCard) *fsm.ProtectBackups {
+	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest()}
+	for share := 1; share <= hsm.MaxShares; share++ { // the cluster numbers the shares in the order of the cards
+		for _, k := range s.Backup.Cards.Known {
+			if k.Check() == spare.Check() {
+				k.Share = original.Share
+			}
+			if k.Share == share {
+				cmd.Cards = append(cmd.Cards, k.Point)
+				cmd.Holders = append(cmd.Holders, k.Holder)
+			}
+		}
+	}
+	return cmd
+}
+
+// MustChooseFirst reports whether a policy has to approve a spare before it gets copies. A request for approval shows its command, so the
+// spare would otherwise have its shares even if the request is rejected.
+func (b *Backups) MustChooseFirst(actor fsm.Actor, original, spare fsm.BackupCard) bool {
+	if spare.Share > 0 {
+		return false
+	}
+
+	s := b.h.State()
+	cmd := withSpare(s, original, spare)
+	cmd.Lock = []byte(futureLock)
+	p, _ := s.Preview(cmd, actor, []string{b.h.Name()}, nil, b.h.Now()) // the real command reports a refusal
+	return p.Waits || p.Approved
+}
+
+// ChooseSpare adds a registered spare to the cards that open new backups. That creates a new backup key.
+func (b *Backups) ChooseSpare(ctx context.Context, actor fsm.Actor, original, spare fsm.BackupCard) error {
+	cmd := withSpare(b.h.State(), original, spare)
+	var checks []string
+	for _, point := range cmd.Cards {
+		checks = append(checks, fsm.CardCheck(point))
+	}
+	return b.Protect(ctx, actor, cmd.Need, checks)
+}
+
+func errChooseFirst(spare fsm.BackupCard) error {
+	return acts.Refuse(`a policy requires approval of the spare card %s: first choose it together with the current cards ("keyferry backup cards use"), `+
+		"and then copy the shares", spare.Check())
 }
 
 func errCardsChanged() error {

@@ -36,8 +36,12 @@ func (b *Backups) RegisterSpare(ctx context.Context, actor fsm.Actor, answer []b
 
 	s := b.h.State()
 	spare := fsm.BackupCard{Point: point, Holder: r.Holder}
-	if k, known := cardsByCheck(s.Backup.Cards.Known)[spare.Check()]; known && (k.Holder != r.Holder || k.Check() == original.Check()) {
+	k, known := cardsByCheck(s.Backup.Cards.Known)[spare.Check()]
+	if known && (k.Holder != r.Holder || k.Check() == original.Check()) {
 		return spare, acts.Refuse("the card %s is already registered for %s: begin again with another card", k.Check(), k.Holder)
+	}
+	if known && !k.Lost {
+		return k, b.checkPair(s, original, k)
 	}
 	if err := b.checkPair(s, original, spare); err != nil {
 		return spare, err

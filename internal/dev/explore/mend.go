@@ -16,7 +16,8 @@ func wholeActions() []action {
 		{name: "finish-checklist", weight: 10, takes: aNode, run: (*world).finishChecklist,
 			when: func(w *world, _ target) bool { return w.hasChecklist(w.last) }},
 		{name: "restore-cluster", weight: 1, takes: aNumber, run: (*world).restoreCluster,
-			ops: "UploadBackup PreviewRestore AddRestoreFile DiscardRestoreFiles UnlockRestore ChooseHistory ChooseRehearsal RestoreCluster ContinueRestore StopRestore DismissChecklistItem"},
+			ops: "UploadBackup PreviewRestore AddRestoreFile DiscardRestoreFiles UnlockRestore ChooseHistory " +
+				"ChooseRehearsal RestoreCluster ContinueRestore StopRestore DismissChecklistItem"},
 	}
 }
 

@@ -66,7 +66,7 @@ func Find(ctx context.Context, s *fsm.State, apart, lost []string, probe Probe) 
 		asked.Go(func() {
 			node, identity, found := probe(ctx, place.Address)
 			// A member with its own key was forced to continue or was left behind, and can say so itself.
-			if found && !s.Nodes[place.Member].Had(fsm.KeyHash(identity)) {
+			if found && !wasMemberSinceRestore(s, place.Member, fsm.KeyHash(identity)) {
 				places[i].Node = node
 			}
 		})
@@ -76,6 +76,13 @@ func Find(ctx context.Context, s *fsm.State, apart, lost []string, probe Probe) 
 	places = slices.DeleteFunc(places, func(t Twin) bool { return t.Node == "" })
 	slices.SortFunc(places, func(a, b Twin) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Address, b.Address)) })
 	return places
+}
+
+// wasMemberSinceRestore reports whether an identity key is that of a member, or of a node that a forced recovery has left behind since
+// the last restore.
+func wasMemberSinceRestore(s *fsm.State, member, key string) bool {
+	f, left := s.LeftBehind(key)
+	return s.Nodes[member].Had(key) || (left && s.Backup.After != nil && f.Time.After(s.Backup.After.Time))
 }
 
 // Pause returns how long to wait until the lost nodes are sought again. Their addresses may belong to other machines one day, which

@@ -30,6 +30,12 @@ func TestFind(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 
+	s.Backup.After = &fsm.Restored{}
+	s.Forced = []fsm.Forced{{Time: time.Now(), Left: []fsm.Left{{Keys: []string{fsm.KeyHash(other)}}}}}
+	if got := Find(t.Context(), s, nil, lost, probe); len(got) > 0 {
+		t.Errorf("a node that was left behind after the restore counts as an old one: %v", got)
+	}
+
 	s.Backup.After = &fsm.Restored{Rehearsal: true}
 	if got := Find(t.Context(), s, apart, lost, probe); len(got) > 0 {
 		t.Errorf("a rehearsal has found %v", got)

@@ -165,13 +165,16 @@ func removeCustodianCard(c *base.Call, k custody.Card) error {
 	return c.Done(base.CardsPath, "The card has been removed. "+k.Custodian+" can register another one under “Your account”.")
 }
 
-func spareDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
+func spareDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Register a spare card for backups", Guide: "custodians-and-cards#register-a-spare-card", Button: "Continue",
 		Text: []string{"Only the spare is needed. Both cards together count as one person: " + k.Holder + "."}}
 	if k.Backups {
 		d.Text = []string{"Present the spare, and then this card, which copies its shares to it. Both cards together count as one person: " + k.Holder + ".",
 			"The spare then opens the same backups and key domains as this card. For backups from an earlier choice of cards, " +
 				"one of them must be in a destination of this node."}
+	}
+	if k.Backups && s.CoveredAct("backup.cards") {
+		d.Text = append(d.Text, "A policy requires approval of a new spare first. Once it is approved, present it here again for the copy.")
 	}
 	return d, forBackups(k)
 }

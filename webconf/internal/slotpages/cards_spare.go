@@ -21,6 +21,13 @@ func registerSpare(c *base.Call, answer []byte, original fsm.BackupCard) error {
 		return err
 	}
 
+	if c.Member.Backups.MustChooseFirst(c.Actor, original, spare) {
+		if err := c.Member.Backups.ChooseSpare(ctx, c.Actor, original, spare); err != nil {
+			return err
+		}
+		return c.Done(paths.Card(original.Check()), "The spare card opens new backups. Register it once more, so that this card copies its earlier shares.")
+	}
+
 	r, err := c.Member.Backups.AskCopy(ctx, c.Actor, original, spare)
 	if err != nil {
 		return err
