@@ -67,51 +67,66 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 			return Opened{}, err
 		}
 		markWeakened(rs.h.State(), rs.h.Name(), slot)
-		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // the actor opens only the slots that they may restore
-			slot.Problem = err.Error()
-		}
-		if err := rs.h.State().CheckRestore(slot.Slot, m.Node, b.levels[slot.Slot], rs.h.Name()); err != nil && slot.Problem == "" {
-			slot.Problem = err.Error()
-		}
 
-		if err := rs.checkDomain(p); err != nil && slot.Problem == "" {
-			slot.Problem = err.Error()
-		}
-
-		if slot.Problem == "" { // fail before anybody has to fetch a smart card
-			if err := rs.checkRewrap(ctx, b, slot.Slot); err != nil {
-				slot.Problem = err.Error()
-			}
-		}
-
+		slot.Problem = rs.slotProblem(ctx, actor, b, p, slot.Problem)
 		if slot.Problem == "" {
 			ready = append(ready, p)
 		}
 		r.view.Slots = append(r.view.Slots, slot)
 	}
 
-	if err := rs.recordOpening(ctx, actor, b, ready, func() (err error) {
-		if len(ready) > 0 && m.Level == backup.LevelCards {
-			if r.cards, err = rs.askCards(ctx, actor, b, code, r.view.Until, ready, false); err == nil {
-				r.view.Cards, r.cards.use = r.cards.view(), func(ctx context.Context, opening *hsm.Opening) error {
-					parts, err := rs.rewrapPackages(ctx, opening, b, ready)
-					rs.waiting.opened(r.view.ID, parts)
-					return err
-				}
-			}
-			return err
-		}
-
-		if len(ready) > 0 {
-			r.parts, err = rs.rewrapWithCode(ctx, b, code, ready)
-		}
-		return err
-	}); err != nil {
+	if err := rs.recordOpening(ctx, actor, b, ready, func() error { return rs.rewrapOrAsk(ctx, &r, b, code, ready) }); err != nil {
 		return Opened{}, err
 	}
 
 	rs.waiting.add(r, now)
 	return r.view, nil
+}
+
+// slotProblem returns why an actor cannot restore the keys of a package now, or "". known is a problem that was found earlier.
+func (rs *Restores) slotProblem(ctx context.Context, actor fsm.Actor, b backupKeys, p *syncpkg.Package, known string) string {
+	label := p.Head.Header.Slot
+	if err := rs.mayRestore(actor, []string{label}); err != nil { // the actor opens only the slots that they may restore
+		return err.Error()
+	}
+	if known != "" {
+		return known
+	}
+
+	if err := rs.h.State().CheckRestore(label, b.file.Manifest.Node, b.levels[label], rs.h.Name()); err != nil {
+		return err.Error()
+	}
+	if err := rs.checkDomain(p); err != nil {
+		return err.Error()
+	}
+	if err := rs.checkRewrap(ctx, b, label); err != nil { // fail before anybody has to fetch a smart card
+		return err.Error()
+	}
+	return ""
+}
+
+// rewrapOrAsk rewraps some packages for the tokens of their slots, or asks for the smart cards that this needs.
+func (rs *Restores) rewrapOrAsk(ctx context.Context, r *openBackup, b backupKeys, code *backup.Code, ready []*syncpkg.Package) (err error) {
+	if len(ready) == 0 {
+		return nil
+	}
+	if b.file.Manifest.Level != backup.LevelCards {
+		r.parts, err = rs.rewrapWithCode(ctx, b, code, ready)
+		return err
+	}
+
+	if r.cards, err = rs.askCards(ctx, r.actor, b, code, r.view.Until, ready, false); err != nil {
+		return err
+	}
+
+	id := r.view.ID
+	r.view.Cards = r.cards.view()
+	r.cards.use = func(ctx context.Context, opening *hsm.Opening) error {
+		parts, err := rs.rewrapPackages(ctx, opening, b, ready)
+		rs.waiting.opened(id, parts)
+		return err
+	}
+	return nil
 }
 
 // recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
@@ -240,15 +255,31 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 	if b.lock, err = backups.ReadLock(m.Lock); err != nil {
 		return b, err
 	}
+	if err := b.openPackages(code, slots); err != nil {
+		return b, err
+	}
 
+	if len(b.packages) == 0 {
+		return b, errors.New("this backup contains no keys")
+	}
+	if b.under, err = wrappingKeysIn(b.file, code, b.packages); err != nil {
+		return b, err
+	}
+	b.domains, err = domainsIn(b.file, code, b.packages)
+	return b, err
+}
+
+// openPackages reads the packages of some slots, or of all if none is named.
+func (b *backupKeys) openPackages(code *backup.Code, slots []string) error {
+	m := b.file.Manifest
 	private, err := code.Key()
 	if err != nil {
-		return b, err
+		return err
 	}
 
 	signer, ok := b.file.Identity.PublicKey.(*ecdsa.PublicKey)
 	if !ok {
-		return b, errors.New("the identity certificate in the backup has no EC key")
+		return errors.New("the identity certificate in the backup has no EC key")
 	}
 
 	trust := func(clusterID, node, _ string) (*ecdsa.PublicKey, error) {
@@ -275,7 +306,7 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 			err = errors.New("it has other keys than the backup says")
 		}
 		if err != nil {
-			return b, fmt.Errorf("part %s of the backup: %w", p.Name, err)
+			return fmt.Errorf("part %s of the backup: %w", p.Name, err)
 		}
 		b.packages = append(b.packages, pkg)
 		b.levels[p.Slot] = max(b.levels[p.Slot], p.Guard)
@@ -283,18 +314,10 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backupKeys,
 
 	for _, slot := range slots {
 		if !slices.Contains(there, slot) {
-			return b, fmt.Errorf("this backup has no keys of slot %q; it has keys of: %s", slot, cmp.Or(strings.Join(slices.Compact(there), ", "), "no slot"))
+			return fmt.Errorf("this backup has no keys of slot %q; it has keys of: %s", slot, cmp.Or(strings.Join(slices.Compact(there), ", "), "no slot"))
 		}
 	}
-
-	if len(b.packages) == 0 {
-		return b, errors.New("this backup contains no keys")
-	}
-	if b.under, err = wrappingKeysIn(b.file, code, b.packages); err != nil {
-		return b, err
-	}
-	b.domains, err = domainsIn(b.file, code, b.packages)
-	return b, err
+	return nil
 }
 
 // compareKeys compares the keys in a backup with the token of their slot, and with their deletions and destructions.

@@ -169,7 +169,6 @@ func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source)
 		return Step{State: Failed, Action: Create, Text: "Module " + n.Module + " does not list its tokens.", Problems: []string{err.Error()}}
 	}
 
-	create := func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) }
 	ask := waiting(Create, Code, fmt.Sprintf("Module %s already has a token with this label (%s). Enter its authentication code.", n.Module, n.Serial))
 	if free, prepared := r.ownersDevices(ctx, n.Module, under); prepared && n.Serial == "" {
 		if len(free) != 1 { // a code must not go to the wrong device
@@ -177,6 +176,15 @@ func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source)
 		}
 		n.Serial = free[0]
 		ask.Text = "Enter the authentication code of the device " + free[0] + "."
+	}
+	return r.tokenStep(ctx, slot, was, n, ask)
+}
+
+// tokenStep creates the token n in the mode of was, or takes over the existing one that n names. ask is the question for its code.
+func (r *round) tokenStep(ctx context.Context, slot fsm.Slot, was fsm.Vacancy, n slots.NewSlot, ask Step) Step {
+	create := func(ctx context.Context, code []byte) error {
+		n.Code = code
+		return r.create(ctx, n)
 	}
 
 	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s fsm.Seat) bool { return s.Serial == n.Serial })
