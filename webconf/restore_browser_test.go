@@ -181,7 +181,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.fill("login-name", testAccount, "login-password", testPassword)
 	v.press("main", "Log in")
 	v.press("main", "Open checklist")
-	v.sees("main", "Finish the restore", "7 of 8 open")
+	v.sees("main", "Finish the restore", "7 of 10 open")
 	v.sees(item("keys"), "web (slot TLS): It is in the uploaded backup", "ca-2026 (slot Root): It is not in the uploaded backup. Open keyferry-ca-prod-node1-")
 	v.inspect("checklist")
 	v.press("#menu", "Overview")
