@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -52,5 +53,9 @@ func (m *Member) Deactivate(ctx context.Context, actor fsm.Actor, slot string, b
 	}
 
 	u := m.Unsaved(ctx, slot)
+	if len(u.Keys) > 0 {
+		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "No backup while the slot is closed", Text: u.String()})
+	}
+
 	return u, m.Slots.Deactivate(ctx, actor, slot)
 }

@@ -247,7 +247,7 @@ func (p probe) pages(write bool) {
 func (p probe) operations(t *testing.T, token string, write bool) {
 	for _, op := range api.Operations() {
 		prefix := api.Prefix
-		if op.DryRun && !write {
+		if op.IsRisky() && !write {
 			prefix += api.DryRunPrefix
 		} else if (op.Method != get) != write || op.Path == "/backups/file" {
 			continue

@@ -40,7 +40,8 @@ type ApplicationState struct {
 // application still has that version. The fields runs and turns are ignored.
 var PutApplication = declare[fsm.App](Spec{
 	Name: "PutApplication", Summary: "Add or change an application",
-	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network, DryRun: true,
+	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Risky: []string{"applications create"},
 }, PutApplicationRequest{
 	ApplicationRef: exampleApplication,
 	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
@@ -56,7 +57,8 @@ type PutApplicationRequest struct {
 // RemoveApplication removes an application from Keyferry. The program itself is not changed.
 var RemoveApplication = declare[None](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
-	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network, DryRun: true,
+	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Risky: []string{"applications remove", "programs remove"},
 }, exampleApplication)
 
 // RestartApplication restarts an application on this node now, without waiting for its slots or for other

@@ -45,7 +45,8 @@ var ListPolicies = declare[[]approvals.PolicyView](Spec{
 // the current policy requires.
 var SetPolicy = declare[[]approvals.PolicyView](Spec{
 	Name: "SetPolicy", Summary: "Set a policy",
-	Method: put, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network, DryRun: true,
+	Method: put, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Risky: []string{"policies set"},
 }, SetPolicyRequest{PolicyRef: examplePolicy, Needs: 1, Role: fsm.SecurityOfficer})
 
 // SetPolicyRequest is the request of SetPolicy.
@@ -63,7 +64,8 @@ type SetPolicyRequest struct {
 // RemovePolicy removes a policy. That needs the approvals that the policy requires.
 var RemovePolicy = declare[None](Spec{
 	Name: "RemovePolicy", Summary: "Remove a policy",
-	Method: del, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network, DryRun: true,
+	Method: del, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Risky: []string{"policies remove"},
 }, examplePolicy)
 
 // PolicyRef names a policy.

@@ -112,6 +112,7 @@ type TestDestinationsRequest struct {
 var CreateRecoveryCode = declare[RecoveryCode](Spec{
 	Name: "CreateRecoveryCode", Summary: "Create a recovery code",
 	Method: post, Path: "/backups/code", May: fsm.MayManageBackups,
+	Risky: []string{"backup code"},
 }, CreateRecoveryCodeRequest{})
 
 // CreateRecoveryCodeRequest is the request of CreateRecoveryCode.
@@ -130,6 +131,7 @@ type RecoveryCode struct {
 var ConfirmRecoveryCode = declare[backups.View](Spec{
 	Name: "ConfirmRecoveryCode", Summary: "Confirm the recovery code",
 	Method: put, Path: "/backups/code", May: fsm.MayManageBackups,
+	Risky: []string{"backup code"},
 }, ConfirmRecoveryCodeRequest{RecoveryCode: exampleRecoveryCode})
 
 // ConfirmRecoveryCodeRequest is the request of ConfirmRecoveryCode.

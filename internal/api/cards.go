@@ -36,7 +36,8 @@ type CardAnswer struct {
 // opens those keys again.
 var UseCards = declare[backups.View](Spec{
 	Name: "UseCards", Summary: "Choose the smart cards that protect backups",
-	Method: put, Path: "/backups/cards", May: fsm.MayManageBackups, DryRun: true,
+	Method: put, Path: "/backups/cards", May: fsm.MayManageBackups,
+	Risky: []string{"backup cards use"},
 }, UseCardsRequest{Need: 2, Cards: []string{"Anna Berg", "Bob", "Carla"}})
 
 // UseCardsRequest is the request of UseCards.
@@ -100,7 +101,8 @@ type SetCardHolderRequest struct {
 // RemoveCard removes a smart card that does not open the keys in new backups.
 var RemoveCard = declare[backups.View](Spec{
 	Name: "RemoveCard", Summary: "Remove a smart card",
-	Method: post, Path: "/backups/cards/remove", May: fsm.MayManageBackups, DryRun: true,
+	Method: post, Path: "/backups/cards/remove", May: fsm.MayManageBackups,
+	Risky: []string{"backup cards remove"},
 }, RemoveCardRequest{Card: "Bob"})
 
 // RemoveCardRequest is the request of RemoveCard.

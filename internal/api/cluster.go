@@ -84,7 +84,8 @@ type NodeLosses struct {
 // then missing in the cluster: see GetNodeLosses.
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
-	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network, DryRun: true,
+	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network,
+	Risky: []string{"nodes remove"},
 }, RemoveNodeRequest{NodeRef: exampleNode})
 
 // RemoveNodeRequest is the request of RemoveNode.
@@ -101,7 +102,8 @@ type RemoveNodeRequest struct {
 // name. The invitation is valid for 24 hours.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
-	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes, DryRun: true,
+	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes,
+	Risky: []string{"nodes replace"},
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
 // ReplaceNodeRequest is the request of ReplaceNode.

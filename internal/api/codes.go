@@ -65,7 +65,8 @@ var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 // applications have opened continue.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
-	Method: post, Path: "/slots/:slot/deactivate", May: fsm.MayActivate, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/deactivate", May: fsm.MayActivate, Reach: Network,
+	Risky: []string{"slots deactivate"},
 }, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
 
 // DeactivateSlotRequest is the request of DeactivateSlot.
@@ -83,7 +84,8 @@ type DeactivateSlotResponse struct {
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
 	Name: "ChangeCode", Summary: "Change the authentication code of a manual slot",
-	Method: post, Path: "/slots/:slot/code", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/code", May: fsm.MayManageSlots, Reach: Network,
+	Risky: []string{"slots change-code"},
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
 // ChangeCodeRequest is the request of ChangeCode.
@@ -97,7 +99,8 @@ type ChangeCodeRequest struct {
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
 	Name: "SetMode", Summary: "Change who has the authentication code of a slot",
-	Method: post, Path: "/slots/:slot/mode", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/mode", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots mode"},
 }, SetModeRequest{SlotRef: exampleSlot, Mode: fsm.Generated, Old: exampleCode})
 
 // SetModeRequest is the request of SetMode.
@@ -116,7 +119,8 @@ type SetModeRequest struct {
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
 	Name: "RotateCode", Summary: "Replace a generated authentication code",
-	Method: post, Path: "/slots/:slot/rotate", May: fsm.MayTendCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/rotate", May: fsm.MayTendCodes, Reach: Network,
+	Risky: []string{"slots rotate-code"},
 }, exampleSlot)
 
 // TryCode logs in to this node's token once with the stored code, as after a restart. It fails if the

@@ -60,6 +60,7 @@ type WaitForKeysRequest struct {
 var AcceptKey = declare[*coverage.KeyCoverage](Spec{
 	Name: "AcceptKey", Summary: "Accept that a key stays in its HSM",
 	Method: post, Path: "/slots/:slot/key/:key/accept", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys accept"},
 }, AcceptKeyRequest{exampleKey, "The root stays on node1."})
 
 // AcceptKeyRequest is the request of AcceptKey.

@@ -35,7 +35,8 @@ type SetCRLRequest struct {
 // undone. Programs learn of it from the next list: see SignCRL, or set sign.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
-	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys crl revoke"},
 }, exampleRevoking)
 
 // PreviewRevocation returns what RevokeCertificate would do, and changes nothing.

@@ -35,7 +35,8 @@ type Custody struct {
 // once enough of them have taken part. Tokens in manual mode need PrepareCustody first.
 var SetCustody = declare[Custody](Spec{
 	Name: "SetCustody", Summary: "Set the custodians of a slot",
-	Method: post, Path: "/slots/:slot/custody", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/custody", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots custodians"},
 }, SetCustodyRequest{SlotRef: exampleSlot, Threshold: 2, Holders: []string{"alice", "bob", "carol"}})
 
 // SetCustodyRequest is the request of SetCustody.
@@ -65,7 +66,8 @@ var WithdrawCustody = declare[Custody](Spec{
 // The change is made once enough of them have agreed to the request in the response.
 var LeaveCustody = declare[Custody](Spec{
 	Name: "LeaveCustody", Summary: "Ask custodians to agree to another mode",
-	Method: post, Path: "/slots/:slot/custody/leave", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/custody/leave", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots mode"},
 }, LeaveCustodyRequest{SlotRef: exampleSlot, Mode: fsm.Generated})
 
 // LeaveCustodyRequest is the request of LeaveCustody.

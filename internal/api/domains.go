@@ -17,6 +17,7 @@ var GetDomain = declare[domains.View](Spec{
 var HoldCeremony = declare[domains.View](Spec{
 	Name: "HoldCeremony", Summary: "Hold a ceremony for the key domain of a slot",
 	Method: post, Path: "/slots/:slot/domain", May: fsm.MayManageSlots, Reach: Network,
+	Risky: []string{"domains create", "domains join", "domains relock", "domains replace", "domains spare", "domains remove-spare"},
 }, CeremonyRequest{SlotRef: exampleSlot, Request: domains.Request{Step: domains.Join}})
 
 // CreateSpareCode returns a new spare code for the key domain of a slot, once. It takes effect only
@@ -24,6 +25,7 @@ var HoldCeremony = declare[domains.View](Spec{
 var CreateSpareCode = declare[SpareCode](Spec{
 	Name: "CreateSpareCode", Summary: "Create a spare code for a key domain",
 	Method: post, Path: "/slots/:slot/domain/spare", May: fsm.MayManageSlots,
+	Risky: []string{"domains spare"},
 }, exampleSlot)
 
 // SpareCode is the response of CreateSpareCode.

@@ -21,6 +21,7 @@ const (
 	Expired         Code = "expired"         // Something that the request depends on has expired.
 	Refused         Code = "refused"         // The action is not possible now. If confirm is set, it is possible with those fields set to true.
 	Unconfirmed     Code = "unconfirmed"     // The change of a certificate needs "confirm": true.
+	Unreviewed      Code = "unreviewed"      // The consequences differ from those of the review that the call names. Repeat the dry run.
 	NeedsApproval   Code = "needs_approval"  // A policy applies, and approval was requested. The request says whether to repeat the call.
 	Upgrade         Code = "upgrade"         // Some nodes must be upgraded first.
 	Full            Code = "full"            // A limit of the cluster has been reached.

@@ -48,7 +48,8 @@ var ActivateMasterKey = declare[escrow.View](Spec{
 // as an ordinary key.
 var RemoveMasterKey = declare[escrow.View](Spec{
 	Name: "RemoveMasterKey", Summary: "Remove a master escrow key",
-	Method: post, Path: "/escrow/master-keys/remove", May: fsm.MayManageEscrow, Reach: Network, DryRun: true,
+	Method: post, Path: "/escrow/master-keys/remove", May: fsm.MayManageEscrow, Reach: Network,
+	Risky: []string{"escrow remove-master-key"},
 }, EscrowKeyRef{Key: "escrow-2025"})
 
 // EscrowKeyRef names a master escrow key or a key in escrow.
@@ -61,7 +62,8 @@ type EscrowKeyRef struct {
 // once the response or GetEscrow shows it as verified.
 var EscrowKey = declare[escrow.View](Spec{
 	Name: "EscrowKey", Summary: "Put a key into escrow",
-	Method: post, Path: "/slots/:slot/key/:key/escrow", May: fsm.MayManageKeys, Reach: Network, Lenient: true, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/escrow", May: fsm.MayManageKeys, Reach: Network, Lenient: true,
+	Risky: []string{"escrow add"},
 }, exampleKey)
 
 // RecoverEscrowedKey imports a key from escrow into a slot of this node, by default the one where it
@@ -70,10 +72,12 @@ var EscrowKey = declare[escrow.View](Spec{
 var RecoverEscrowedKey = declare[StartedJob](Spec{
 	Name: "RecoverEscrowedKey", Summary: "Recover a key from escrow",
 	Method: post, Path: "/escrow/keys/recover", May: fsm.MayRecover, Reach: Network,
+	Risky: []string{"escrow recover"},
 }, escrow.Recovery{Key: "root-ca"})
 
 // RemoveEscrowedKey deletes the copy of a key in escrow. The key stays on its tokens.
 var RemoveEscrowedKey = declare[escrow.View](Spec{
 	Name: "RemoveEscrowedKey", Summary: "Remove a key from escrow",
-	Method: post, Path: "/escrow/keys/remove", May: fsm.MayManageEscrow, Reach: Network, DryRun: true,
+	Method: post, Path: "/escrow/keys/remove", May: fsm.MayManageEscrow, Reach: Network,
+	Risky: []string{"escrow remove"},
 }, EscrowKeyRef{Key: "root-ca"})

@@ -15,7 +15,8 @@ var GetIsolation = declare[fsm.Audience](Spec{
 // role names the slot see an isolated one. For other callers, no operation returns it or anything in it.
 var SetIsolation = declare[fsm.Audience](Spec{
 	Name: "SetIsolation", Summary: "Isolate a slot, or end that",
-	Method: put, Path: "/slots/:slot/isolation", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: put, Path: "/slots/:slot/isolation", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots isolation"},
 }, SetIsolationRequest{SlotRef: exampleSlot, Isolated: new(true)})
 
 // SetIsolationRequest is the request of SetIsolation.
@@ -34,7 +35,8 @@ var ListSlotPolicies = declare[[]approvals.PolicyView](Spec{
 // approve under it: the crypto officers whose role names the slot. A change needs their approvals.
 var SetSlotPolicy = declare[[]approvals.PolicyView](Spec{
 	Name: "SetSlotPolicy", Summary: "Set a policy of a slot",
-	Method: put, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network, DryRun: true,
+	Method: put, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Risky: []string{"policies set"},
 }, SetSlotPolicyRequest{SlotPolicyRef: exampleSlotPolicy, Needs: 1})
 
 // SetSlotPolicyRequest is the request of SetSlotPolicy.
@@ -51,7 +53,8 @@ type SetSlotPolicyRequest struct {
 // RemoveSlotPolicy removes a policy of a slot. That needs the approvals that the policy requires.
 var RemoveSlotPolicy = declare[None](Spec{
 	Name: "RemoveSlotPolicy", Summary: "Remove a policy of a slot",
-	Method: del, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network, DryRun: true,
+	Method: del, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Risky: []string{"policies remove"},
 }, exampleSlotPolicy)
 
 // SlotPolicyRef names a policy of a slot.

@@ -56,7 +56,8 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
-	Method: post, Path: "/slots/:slot/keys", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/keys", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys create"},
 }, CreateKeyRequest{SlotRef: exampleSlot, NewKey: issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
 
 // CreateKeyRequest is the request of CreateKey.
@@ -83,7 +84,8 @@ type GetTransportKeyResponse struct {
 // binary values of the example are placeholders.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
-	Method: post, Path: "/slots/:slot/keys/import", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/keys/import", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys import"},
 }, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
 	NewKey:  issuing.NewKey{Label: "www"},
 	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
@@ -100,7 +102,8 @@ type ImportKeyRequest struct {
 // certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
 var RenameKey = declare[KeyChange](Spec{
 	Name: "RenameKey", Summary: "Rename a key",
-	Method: post, Path: "/slots/:slot/key/:key/rename", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/rename", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys rename"},
 }, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
 
 // RenameKeyRequest is the request of RenameKey.
@@ -121,7 +124,8 @@ type KeyChange struct {
 // keep it, and it is not copied back before RestoreRemovedKeys.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
-	Method: post, Path: "/slots/:slot/key/:key/remove", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/remove", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys remove"},
 }, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
 
 // RemoveKeyRequest is the request of RemoveKey.
@@ -135,7 +139,8 @@ type RemoveKeyRequest struct {
 // ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
 var DestroyKey = declare[fsm.Destruction](Spec{
 	Name: "DestroyKey", Summary: "Destroy a key on every node",
-	Method: post, Path: "/slots/:slot/key/:key/destroy", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/destroy", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys destroy"},
 }, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
 
 // DestroyKeyRequest is the request of DestroyKey.
@@ -156,7 +161,8 @@ var ListDestroyedKeys = declare[[]fsm.Destruction](Spec{
 // approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
 var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
 	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
-	Method: post, Path: "/slots/:slot/key/:key/purpose", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/key/:key/purpose", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys purpose"},
 }, SetKeyPurposeRequest{exampleKey, fsm.UseOther})
 
 // SetKeyPurposeRequest is the request of SetKeyPurpose.

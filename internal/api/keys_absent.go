@@ -25,7 +25,8 @@ var GetAbsentKey = declare[restore.AbsentKey](Spec{
 // their last backups may be deleted. It is for people, so API tokens cannot use it.
 var ConfirmKeyLoss = declare[[]fsm.Vanished](Spec{
 	Name: "ConfirmKeyLoss", Summary: "Confirm the loss of vanished keys",
-	Method: post, Path: "/slots/:slot/keys/confirm-loss", May: fsm.MayManageKeys, MaxBody: MaxKeyList, DryRun: true,
+	Method: post, Path: "/slots/:slot/keys/confirm-loss", May: fsm.MayManageKeys, MaxBody: MaxKeyList,
+	Risky: []string{"keys confirm-loss"},
 }, ConfirmKeyLossRequest{SlotRef: exampleSlot, Keys: []string{"test-2025"}, Reason: "The test has ended."})
 
 // ConfirmKeyLossRequest is the request of ConfirmKeyLoss.
@@ -47,7 +48,8 @@ var WithdrawDestruction = declare[fsm.Destruction](Spec{
 // of their keys that appear later are no longer destroyed.
 var ForgetDestroyedKeys = declare[ForgetDestroyedKeysResponse](Spec{
 	Name: "ForgetDestroyedKeys", Summary: "Forget old orders to destroy keys",
-	Method: post, Path: "/keys/destroyed/forget", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/keys/destroyed/forget", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"keys forget-destroyed"},
 }, ForgetDestroyedKeysRequest{Before: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)})
 
 // ForgetDestroyedKeysRequest is the request of ForgetDestroyedKeys.

@@ -36,7 +36,8 @@ type PutDestinationRequest struct {
 // count as backups.
 var RemoveDestination = declare[None](Spec{
 	Name: "RemoveDestination", Summary: "Remove a destination for backups",
-	Method: del, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network, DryRun: true,
+	Method: del, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network,
+	Risky: []string{"backup destinations remove"},
 }, DestinationRef{"nas"})
 
 // DestinationRef names a destination for backups.

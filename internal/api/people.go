@@ -26,7 +26,8 @@ var ListPeople = declare[[]people.Person](Spec{
 // AddPerson creates an account with a temporary password.
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
-	Method: post, Path: "/people", May: fsm.MayManageAccounts, DryRun: true,
+	Method: post, Path: "/people", May: fsm.MayManageAccounts,
+	Risky: []string{"people create"},
 }, AddPersonRequest{Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}})
 
 // AddPersonRequest is the request of AddPerson.
@@ -49,7 +50,8 @@ type TemporaryPassword struct {
 // ChangePerson changes the fields of an account that the request has, and leaves the others.
 var ChangePerson = declare[people.Person](Spec{
 	Name: "ChangePerson", Summary: "Change an account",
-	Method: put, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network, DryRun: true,
+	Method: put, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network,
+	Risky: []string{"people roles", "people enable", "people disable"},
 }, ChangePersonRequest{PersonRef: examplePerson, Disabled: new(true)})
 
 // ChangePersonRequest is the request of ChangePerson.
@@ -70,7 +72,8 @@ var ResetPassword = declare[TemporaryPassword](Spec{
 // RemovePerson removes an account. Its name stays in the audit log.
 var RemovePerson = declare[None](Spec{
 	Name: "RemovePerson", Summary: "Remove an account",
-	Method: del, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network, DryRun: true,
+	Method: del, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network,
+	Risky: []string{"people remove"},
 }, examplePerson)
 
 // UnlockPerson lets another user log in again after too many wrong passwords, on all nodes.

@@ -13,12 +13,25 @@ const (
 	LossParam = "accept_loss"
 	// DryRunPrefix comes before the path of an operation to get the review of its consequences instead of its result.
 	DryRunPrefix = "/dry-run"
-	// AlsoOnParam is the query parameter of a dry run for each further node that gets the same call.
+	// AlsoOnParam is the query parameter of a dry run, and of a call with ReviewedParam, for each further node that gets the same call.
 	AlsoOnParam = "also_on"
+	// ReviewedParam is the query parameter with the digest of a review. The call is then refused if it has other consequences.
+	ReviewedParam = "reviewed"
 )
 
-// A Reviewer is called before an operation, and stops it with an error. It returns the ID of a loss that the user accepts.
-type Reviewer func(o *Operation, dryRun func(alsoOn []string) (review.Review, error)) (loss string, err error)
+// A Consent is what a user has agreed to before a call.
+type Consent struct {
+	Digest string   // of the review; empty if the call has none
+	Loss   string   // the ID of the loss that it has shown
+	AlsoOn []string // the nodes that it covers
+}
+
+// A DryRun returns the review of a call, which further nodes may get too.
+type DryRun func(alsoOn []string) (review.Review, error)
+
+// A Reviewer is called before an operation, and stops it with an error. If the consequences change before the node acts, it is called
+// again, with changed set.
+type Reviewer func(o *Operation, dryRun DryRun, changed bool) (Consent, error)
 
 // Reviewing returns a client that calls r before each operation.
 func (c *Client) Reviewing(r Reviewer) *Client {
@@ -42,17 +55,28 @@ func (c *Client) callReviewed(ctx context.Context, o *Operation, q, a any) error
 		return c.callAsking(ctx, o, q, a)
 	}
 
-	loss, err := c.reviewer(o, func(alsoOn []string) (r review.Review, err error) {
+	dryRun := func(alsoOn []string) (r review.Review, err error) {
 		dry := *c
 		dry.base = c.base + DryRunPrefix
 		dry.alsoOn = alsoOn
 		err = dry.call(ctx, o, q, &r)
 		return r, err
-	})
-	if err != nil {
-		return err
 	}
-	return c.Accepting(cmp.Or(loss, c.loss), c.askLoss).callAsking(ctx, o, q, a)
+
+	for changed := false; ; changed = true {
+		consent, err := c.reviewer(o, dryRun, changed)
+		if err != nil {
+			return err
+		}
+
+		agreed := c.Accepting(cmp.Or(consent.Loss, c.loss), c.askLoss)
+		agreed.reviewed = consent.Digest
+		agreed.alsoOn = consent.AlsoOn
+		err = agreed.callAsking(ctx, o, q, a)
+		if consent.Digest == "" || CodeOf(err) != Unreviewed {
+			return err
+		}
+	}
 }
 
 // callAsking is call, repeated for each loss that the user accepts.

@@ -28,7 +28,8 @@ type GetSigningClientResponse struct {
 // applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a client",
-	Method: post, Path: "/signing-clients", May: fsm.MayManageKeys, DryRun: true,
+	Method: post, Path: "/signing-clients", May: fsm.MayManageKeys,
+	Risky: []string{"clients create"},
 }, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{fsm.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient and CreateEnrollmentCode.
@@ -45,6 +46,7 @@ type AddSigningClientResponse struct {
 var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Name: "CreateEnrollmentCode", Summary: "Create a new enrollment code for a PKCS#11 client",
 	Method: post, Path: "/signing-clients/:name/code", May: fsm.MayManageKeys,
+	Risky: []string{"clients new-code"},
 }, SigningClientRef{Name: "ejbca"})
 
 // ChangeSigningClient changes the slot, keys, rights or limits of a client, and keeps its secret or certificate.
@@ -52,7 +54,8 @@ var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 // as adding a client. An API token cannot do this.
 var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
 	Name: "ChangeSigningClient", Summary: "Change a client",
-	Method: put, Path: "/signing-clients/:name", May: fsm.MayManageKeys, DryRun: true,
+	Method: put, Path: "/signing-clients/:name", May: fsm.MayManageKeys,
+	Risky: []string{"clients change"},
 }, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
 
 // ChangeSigningClientRequest is the request of ChangeSigningClient.
@@ -72,13 +75,15 @@ type ChangeSigningClientResponse struct {
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Resume a client",
-	Method: post, Path: "/signing-clients/:name/resume", May: fsm.MayManageKeys, Lenient: true, DryRun: true,
+	Method: post, Path: "/signing-clients/:name/resume", May: fsm.MayManageKeys, Lenient: true,
+	Risky: []string{"clients resume"},
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
-	Method: del, Path: "/signing-clients/:name", May: fsm.MayManageKeys, Reach: Network, DryRun: true,
+	Method: del, Path: "/signing-clients/:name", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"clients remove", "programs remove"},
 }, exampleSigningClient)
 
 // SigningClientRef names a client.

@@ -44,7 +44,8 @@ type PreviewSlotRequest struct {
 // tokens need the code, in base64. If the request must be confirmed, the error lists the fields to set.
 var CreateSlot = declare[CreateSlotResponse](Spec{
 	Name: "CreateSlot", Summary: "Create a slot on this node",
-	Method: post, Path: "/slots", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots", May: fsm.MayManageSlots, Reach: Network,
+	Risky: []string{"slots create"},
 }, slots.NewSlot{Label: "payments", Mode: fsm.Generated})
 
 // CreateSlotResponse is the response of CreateSlot.
@@ -69,7 +70,8 @@ type SlotLossesRequest struct {
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
-	Method: post, Path: "/slots/:slot/remove", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/remove", May: fsm.MayManageSlots, Reach: Network,
+	Risky: []string{"slots remove"},
 }, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // RemoveSlotRequest is the request of RemoveSlot.
@@ -82,7 +84,8 @@ type RemoveSlotRequest struct {
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
 	Name: "ForgetSlot", Summary: "Forget the protections of removed tokens",
-	Method: post, Path: "/slots/:slot/forget", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/forget", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots forget"},
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // ForgetSlotRequest is the request of ForgetSlot.
@@ -95,7 +98,8 @@ type ForgetSlotRequest struct {
 // keys are copied to or from that token.
 var AdmitToken = declare[fsm.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
-	Method: post, Path: "/slots/:slot/admit", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/admit", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots admit"},
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
 
 // AdmitTokenRequest is the request of AdmitToken.
@@ -107,7 +111,8 @@ type AdmitTokenRequest struct {
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
 var SetLevel = declare[fsm.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
-	Method: post, Path: "/slots/:slot/level", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: post, Path: "/slots/:slot/level", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots level"},
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
 
 // SetLevelRequest is the request of SetLevel.
@@ -140,7 +145,8 @@ var GetSlotUses = declare[fsm.Partition](Spec{
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
 var SetSlotUses = declare[fsm.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
-	Method: put, Path: "/slots/:slot/uses", May: fsm.MayManageCodes, Reach: Network, DryRun: true,
+	Method: put, Path: "/slots/:slot/uses", May: fsm.MayManageCodes, Reach: Network,
+	Risky: []string{"slots purposes"},
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
 // SetSlotUsesRequest is the request of SetSlotUses.
@@ -163,7 +169,8 @@ var GetSyncPolicy = declare[keysync.SlotSync](Spec{
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 	Name: "SetSyncPolicy", Summary: "Change the synchronization settings of a slot",
-	Method: put, Path: "/slots/:slot/sync", May: fsm.MayManageSlots, Reach: Network, DryRun: true,
+	Method: put, Path: "/slots/:slot/sync", May: fsm.MayManageSlots, Reach: Network,
+	Risky: []string{"slots sync"},
 }, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(fsm.Automatic), Most: new(50)})
 
 // SetSyncPolicyRequest is the request of SetSyncPolicy.
@@ -197,7 +204,8 @@ var GetWrappingKey = declare[slots.WrappingView](Spec{
 // device. This node's token must have it. The holders of its shares can open all that it wraps.
 var SetWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "SetWrappingKey", Summary: "Choose the wrapping key of a slot",
-	Method: put, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes, DryRun: true,
+	Method: put, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes,
+	Risky: []string{"slots wrapping-key"},
 }, SetWrappingKeyRequest{SlotRef: exampleSlot, Name: "yubihsm:0010", Holders: "2 of Ann, Bob and Eve"})
 
 // SetWrappingKeyRequest is the request of SetWrappingKey.
@@ -210,5 +218,6 @@ type SetWrappingKeyRequest struct {
 // EndWrappingKey stops using the wrapping key of a slot. It stays on the devices, but backups that need it no longer count.
 var EndWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "EndWrappingKey", Summary: "Stop using the wrapping key of a slot",
-	Method: del, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes, DryRun: true,
+	Method: del, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes,
+	Risky: []string{"slots wrapping-key"},
 }, exampleSlot)

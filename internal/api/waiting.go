@@ -21,6 +21,7 @@ type ListWaitingKeysRequest struct {
 var ReleaseKeys = declare[keysync.Decided](Spec{
 	Name: "ReleaseKeys", Summary: "Release keys, so that they are copied",
 	Method: post, Path: "/sync/release", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Risky: []string{"sync release"},
 }, exampleKeyChoice)
 
 // RestoreRemovedKeys allows keys to be copied back to nodes where they were removed. In slots that are
@@ -41,7 +42,8 @@ var KeepKeys = declare[keysync.Decided](Spec{
 // in the synchronization settings of the slot. Give either keys or all.
 var FollowDeletions = declare[keysync.Decided](Spec{
 	Name: "FollowDeletions", Summary: "Delete keys on all nodes that were deleted on one",
-	Method: post, Path: "/sync/follow", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxKeyList, DryRun: true,
+	Method: post, Path: "/sync/follow", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
+	Risky: []string{"sync follow"},
 }, exampleKeyChoice)
 
 var exampleKeyChoice = keysync.Choice{Slot: "payments", Keys: []string{"root-ca"}}

@@ -82,6 +82,24 @@ func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
 	return text, nil
 }
 
+// ReviewNewCode shows the review of replacing the recovery code, before a person writes a new one down.
+func (b *Backups) ReviewNewCode(ctx context.Context, actor fsm.Actor) error {
+	c := backup.NewCode()
+	defer c.Clear()
+
+	public, err := c.Public()
+	if err != nil {
+		return err
+	}
+
+	s := b.h.State()
+	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest()}
+	if s.Backup.Cards.Need == 0 {
+		cmd.Lock = []byte(futureLock)
+	}
+	return s.Review(ctx, cmd, actor)
+}
+
 // DiscardCode forgets the actor's unconfirmed recovery code.
 func (b *Backups) DiscardCode(actor fsm.Actor) { b.codes.forget(actor) }
 

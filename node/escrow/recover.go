@@ -49,20 +49,23 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 		return nil, err
 	}
 
+	begin := acts.Act{Actor: actor, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
+		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
+			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin(fsm.NewID())
+	begin.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label})
+	begin.Nodes = fsm.ListOf(e.h.Name())
+	if err := s.Review(ctx, begin, actor); err != nil { // before the token gets a transport key
+		return nil, err
+	}
+
 	transport, err := e.transportKey(ctx, r.Slot, kept)
 	if err != nil {
 		return nil, err
 	}
-
-	begin := acts.Act{Actor: actor, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
-		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
-			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	if e.schemeOf(kept) != rewrap.SchemeOf(transport) {
 		begin.Detail += rewrap.Disclosure(e.deps.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
 
-	begin.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label})
-	begin.Nodes = fsm.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
 		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, transport, kept, w)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
@@ -192,7 +193,7 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 	if err != nil {
 		return nil, err
 	}
-	if err := open.confirmed(r, wanted); err != nil {
+	if err := local.Confirm(ctx, open.consequences(r, wanted)...); err != nil {
 		return nil, err
 	}
 
@@ -216,7 +217,7 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	if err != nil {
 		return Opened{}, err
 	}
-	if err := open.confirmed(r, wanted); err != nil {
+	if err := local.Refusal(open.consequences(r, wanted)...); err != nil {
 		return Opened{}, err
 	}
 
@@ -238,14 +239,17 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	return rs.Opened(actor, r.ID)
 }
 
-// confirmed refuses a choice that lacks a confirmation.
-func (r openBackup) confirmed(q Choice, wanted map[slotKey]Key) error {
-	var ask acts.Unconfirmed
-	ask.Unless(q.Foreign || !r.view.Foreign, "other_cluster", fmt.Sprintf("The backup is of another cluster (%s)", r.view.Cluster))
-	if back := destroyed(wanted); len(back) > 0 {
-		ask.Unless(q.Destroyed, "destroyed", fmt.Sprintf("Keys would come back that were destroyed on every node: %s", coverage.Some(back)))
+// consequences returns what a choice has to confirm.
+func (r openBackup) consequences(q Choice, wanted map[slotKey]Key) (list []local.Consequence) {
+	if r.view.Foreign {
+		list = append(list, local.Consequence{Kind: local.Access, Subject: "This cluster", Field: "other_cluster", Confirmed: q.Foreign,
+			Text: fmt.Sprintf("The backup is of another cluster (%s)", r.view.Cluster)})
 	}
-	return ask.Refusal()
+	if back := destroyed(wanted); len(back) > 0 {
+		list = append(list, local.Consequence{Kind: local.Access, Subject: "Users of the slot", Field: "destroyed", Confirmed: q.Destroyed,
+			Text: fmt.Sprintf("Keys would come back that were destroyed on every node: %s", coverage.Some(back))})
+	}
+	return list
 }
 
 type slotKey struct{ slot, fingerprint string }

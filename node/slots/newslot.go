@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -41,7 +42,7 @@ type NewSlot struct {
 	// Uses are the allowed purposes, if this creates the slot; otherwise they are ignored. Setting them needs a security officer.
 	Uses []string `json:"uses,omitempty"`
 
-	// Confirmations that may be required: see acts.Unconfirmed.
+	// Confirmations that may be required of a request without a review.
 
 	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
 	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node activates the slot automatically, although users have its code on others
@@ -148,6 +149,10 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		return err
 	}
 
+	if s.showImmediateCopy(ctx, rec) {
+		n.SendKeys = true
+	}
+
 	create := createAct(rec, back)
 	if err := s.planDomain(ctx, create, mod, n, back); err != nil {
 		return err
@@ -193,7 +198,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	if err := s.checkSync(n, r.Sync); err != nil {
 		return err
 	}
-	if err := s.checkCustody(n, back || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
+	if err := s.checkCustody(ctx, n, back || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
 		return err
 	}
 	if n.Serial == "" || n.Mode != fsm.Generated {
@@ -235,7 +240,7 @@ func (s *Slots) checkLabelFree(label string) error {
 // checkCustody requires a confirmation before this node stores a code that users have, or opens a slot alone that people must open on
 // other nodes. If an approval policy covers that, it refuses: the user has to create the slot in manual mode, and then request the
 // switch. same says that the token returns with its earlier mode and code, so there is no switch to approve.
-func (s *Slots) checkCustody(n NewSlot, same bool) error {
+func (s *Slots) checkCustody(ctx context.Context, n NewSlot, same bool) error {
 	if n.Mode == fsm.Manual {
 		return nil
 	}
@@ -252,26 +257,30 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 			"create slot %q in manual mode, then request %s mode", n.Label, ModeName(n.Mode))
 	}
 
-	var u acts.Unconfirmed
-	if n.Serial != "" && n.Mode == fsm.Generated {
+	var list []local.Consequence
+	if n.Serial != "" && n.Mode == fsm.Generated && !n.reclaimed {
 		who := "Keyferry knows of no application that uses it: find out whether there is one"
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
 		}
-		u.Unless(n.ReplaceCode || n.reclaimed, "replace_code", fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
-			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
+		list = append(list, local.Consequence{Kind: local.Programs, Subject: "Token " + n.Serial, Field: "replace_code", Confirmed: n.ReplaceCode,
+			Text: fmt.Sprintf("The current authentication code of token %s would be replaced by a generated one, "+
+				"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who)})
 	}
 
-	if len(guards) > 0 {
-		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the authentication code of slot %s on %s. "+
-			"In %s mode %s would activate the slot alone after every restart. "+
-			"In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), ModeName(n.Mode), me))
-	} else if v.Guarded() {
-		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. "+
-			"In %s mode %s would activate it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, ModeName(n.Mode), me))
+	alone := local.Consequence{Kind: local.Access, Subject: "Node " + me, Field: "open_alone", Confirmed: n.OpenAlone}
+	switch {
+	case len(guards) > 0:
+		alone.Text = fmt.Sprintf("People have the authentication code of slot %s on %s. In %s mode %s would activate the slot alone after every restart. "+
+			"In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), ModeName(n.Mode), me)
+		list = append(list, alone)
+	case v.Guarded():
+		alone.Text = fmt.Sprintf("Slot %s was in %s mode before the restore. "+
+			"In %s mode %s would activate it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, ModeName(n.Mode), me)
+		list = append(list, alone)
 	}
 
-	return u.Refusal()
+	return local.Confirm(ctx, list...)
 }
 
 // guardedOn lists the other nodes on which the slot is not in generated mode, by name.
@@ -354,6 +363,19 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	return len(objects.Keys)
 }
 
+// showImmediateCopy adds to the review that the keys of an existing token would be copied immediately, and reports whether it has. The
+// review cannot list them, because only the act logs in to the token.
+func (s *Slots) showImmediateCopy(ctx context.Context, rec seatRecord) bool {
+	to := GoAtOnce(s.h.State(), rec.Slot, s.h.Name(), rec.Serial)
+	if rec.Serial == "" || len(to) == 0 {
+		return false
+	}
+
+	return local.Show(ctx, local.Consequence{Kind: local.Access, Subject: "Nodes " + coverage.ListOf(to),
+		Text: fmt.Sprintf("Any keys of token %s are copied there at once, because slot %s is synchronized automatically. "+
+			"To release them one by one, first change the key synchronization of the slot", rec.Serial, rec.Slot)})
+}
+
 // checkImmediateCopy requires a confirmation if the keys of a token would be copied to other nodes immediately. prints has the
 // fingerprints of those keys. If seen is false, the list is incomplete, and the token may have any keys.
 func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, seen bool) error {
@@ -373,11 +395,12 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 		going = len(to)
 	}
 
-	var u acts.Unconfirmed
-	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
+	if going == 0 {
+		return nil
+	}
+	return local.Refusal(local.Consequence{Field: "send_keys", Confirmed: n.SendKeys, Text: fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
 		"%s of this token would be copied to %s at once. To release them one by one, set the synchronization mode to %q first",
-		rec.Slot, which, coverage.ListOf(to), fsm.OnApproval))
-	return u.Refusal()
+		rec.Slot, which, coverage.ListOf(to), fsm.OnApproval)})
 }
 
 // GoAtOnce returns the nodes to which keys would be copied at once, without anybody releasing them. from is the node that has the

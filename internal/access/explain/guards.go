@@ -108,3 +108,7 @@ func KeepsCodes(before, after fsm.App) string {
 	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
 		"Do that on each node where it ran: replace a generated code (keyferry slots rotate-code %s), or change a code that people have.", before.Name, which, label)
 }
+
+// AllNeeded is the warning for a slot whose threshold equals the number of its custodians.
+const AllNeeded = "Every custodian is needed. If one of them loses their passphrase or only card, the slot cannot be activated again, " +
+	"and its keys must come from a backup. Name more custodians than are needed."

@@ -46,7 +46,7 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 
 func TestWeakerModeIsAGainInAccess(t *testing.T) {
 	r := dryRun(t, withMode(healthy(1), fsm.Manual), setMode(fsm.Generated))
-	if !r.Asks(Programs, Keys, Final) || !slices.Equal(r.Slots, []string{slot}) {
+	if !r.Has(Access) || !slices.Equal(r.Slots, []string{slot}) {
 		t.Errorf("root can now use the keys alone, and the review is %+v", r)
 	}
 }

@@ -9,22 +9,35 @@ import (
 )
 
 func TestWhatNeedsAConfirmation(t *testing.T) {
-	all := []Kind{Access, Programs, Keys, Final}
 	for _, c := range []struct {
-		name      string
-		review    Review
-		confirmed []Kind
-		asks      bool
+		name   string
+		review Review
+		asks   bool
 	}{
-		{"nothing", Review{}, nil, false},
-		{"a next step", Review{Consequences: []Consequence{{Kind: Next}}}, nil, false},
-		{"an unconfirmed kind", Review{Consequences: []Consequence{{Kind: Keys}, {Kind: Access}}}, []Kind{Keys}, true},
-		{"confirmed kinds", Review{Consequences: []Consequence{{Kind: Keys}, {Kind: Access}}}, all, false},
-		{"a warning, whatever is confirmed", Review{Warning: "A key is lost."}, all, true},
+		{"nothing", Review{}, false},
+		{"a next step", Review{Consequences: []Consequence{{Kind: Next}}}, false},
+		{"any other kind", Review{Consequences: []Consequence{{Kind: Next}, {Kind: Access}}}, true},
+		{"a warning", Review{Warning: "A key is lost."}, true},
 	} {
-		if got := c.review.Asks(c.confirmed...); got != c.asks {
+		if got := c.review.Asks(); got != c.asks {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.asks)
 		}
+	}
+}
+
+// A person who has read that a backup has the key has not agreed to lose it.
+func TestDigestChangesWithTheWayBack(t *testing.T) {
+	s := healthy(3)
+	saved := dryRun(t, s, destroy(firstKey))
+	unsaved := dryRun(t, withoutBackups(s), destroy(firstKey))
+
+	checkSays(t, saved, Keys, "Key key-0001", "can be restored from the backup")
+	checkSays(t, unsaved, Final, "Key key-0001", "lost for good")
+	if saved.Digest == unsaved.Digest {
+		t.Error("both reviews have one digest")
+	}
+	if other := dryRun(t, withoutBackups(s), destroy(secondKey)); other.Digest == unsaved.Digest {
+		t.Error("the review of one key confirms another")
 	}
 }
 

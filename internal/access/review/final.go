@@ -8,19 +8,6 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// declared has the consequences that two states do not show, by action.
-var declared = map[string][]Consequence{
-	"key.destroy":         {{Final, "The key is destroyed", "Only a backup or escrow can bring it back, and its backups may be deleted from now on."}},
-	"key.remove-here":     {{Final, "The key is deleted from this token", "It comes back only from another node, a backup or escrow."}},
-	"keys.confirm-loss":   {{Final, "The keys are given up", "Their last backups may be deleted from now on."}},
-	"deletions.confirm":   {{Final, "The keys are destroyed on the other nodes", "Only a backup or escrow can bring them back."}},
-	"destructions.forget": {{Final, "The orders to destroy are forgotten", "Those keys can come back."}},
-	"slot.forget":         {{Final, "The protections of the removed tokens are forgotten", "Their keys can come back into any slot."}},
-	"account.remove":      {{Final, "The account is deleted", "So are its second factors, its API tokens and its shares as a custodian."}},
-	"escrow.master-gone":  {{Final, "The master escrow key is no longer listed", "No key can be kept in escrow for it."}},
-	"destination.remove":  {{Keys, "The destination gets no more backups", "Its files stay, but no longer count as backups."}},
-}
-
 func (c *comparison) compareSettings(label string) {
 	was := c.Before.Slots[label]
 	is := c.After.Slots[label]
@@ -29,9 +16,6 @@ func (c *comparison) compareSettings(label string) {
 	}
 
 	c.comparePolicies(" in slot "+label, was.Policies, is.Policies)
-	if is.Isolated && !was.Isolated {
-		c.add(Programs, "Slot "+label, "People and API tokens can use it only with a role that names it.")
-	}
 	if is.Sync.Seal && !was.Sync.Seal {
 		c.add(Final, "Slot "+label, "Its keys become non-extractable. No further node or backup can get them after that.")
 	}
@@ -60,9 +44,6 @@ func (c *comparison) compareSettings(label string) {
 }
 
 func (c *comparison) compareCluster() {
-	if loss, _ := c.Command.(*fsm.ConfirmLoss); loss == nil || !loss.Certificates {
-		c.review.Consequences = append(c.review.Consequences, declared[c.Act]...)
-	}
 	if c.Act == "certificate.revoke" {
 		c.add(Final, "The certificate is revoked", "This cannot be undone: %s.", c.Detail)
 		c.add(Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it.")
@@ -97,7 +78,7 @@ func (c *comparison) compareCluster() {
 	was := c.Before.Backup
 	is := c.After.Backup
 	if was.Cards.Need == 0 && is.Cards.Need > 0 {
-		c.add(Final, "Backups need smart cards", "The recovery code alone never again opens the keys in new backups.")
+		c.add(Final, "Backups need smart cards", "The recovery code alone never again opens the keys in new backups. Older backups still open as before.")
 		for _, label := range c.After.Labels() {
 			if c.After.Slots[label].WrappingKey().ID != "" {
 				c.add(Keys, "Backups of slot "+label, "The cards do not protect keys under its wrapping key: its shares open them, with the recovery code.")
@@ -105,8 +86,13 @@ func (c *comparison) compareCluster() {
 		}
 	}
 
+	if choice, _ := c.Command.(*fsm.ProtectBackups); choice != nil {
+		holders := slices.Compact(slices.Sorted(slices.Values(choice.Holders)))
+		c.add(Keys, "New backups", "Their keys open only with the recovery code and the cards of %d of these people: %s.", choice.Need, text.And(holders))
+	}
+
 	if was.Code.Digest() != "" && was.Code.Digest() != is.Code.Digest() {
-		c.add(Next, "Keep the previous recovery code", "Earlier backups open only with it.")
+		c.add(Keys, "Earlier backups", "They open only with the previous recovery code. Keep that paper until Keyferry says that you may destroy it.")
 	}
 	if c.Waits {
 		c.add(Next, "Approval", "The action waits until other people have approved it.")

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -17,9 +18,12 @@ type Gate struct {
 	Peers  Peers
 	Log    Log
 
-	DryRun    bool   // stop in any case
-	Confirmed []Kind // what the request itself confirms
-	Seen      string // Digest of the review that the person has confirmed
+	DryRun bool   // stop in any case
+	Seen   string // Digest of the review that the person has confirmed
+
+	// Further says that an earlier node has acted, after a review for all nodes. The request then stops only for what that review could
+	// not know: the local consequences on this node.
+	Further bool
 }
 
 // Peers has what the replicated state does not know about nodes.
@@ -41,6 +45,7 @@ const catchUpTimeout = 5 * time.Second
 func (g Gate) Guard(ctx context.Context) context.Context {
 	var first sync.Once
 	var verdict error
+	ctx, known := local.Collect(ctx)
 	return fsm.WithReviewer(ctx, func(s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
 		if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
 			if g.DryRun {
@@ -49,13 +54,19 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 			}
 			return nil
 		}
-		first.Do(func() { verdict = g.check(ctx, s, cmd, actor) })
+		first.Do(func() { verdict = g.check(ctx, s, cmd, actor, known.Take()) })
 		return verdict
 	})
 }
 
 // check returns nil if the command may go to the cluster. If the person must first see its consequences, the error has the review.
-func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
+func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor, known []local.Consequence) error {
+	// An action counts its local consequences as confirmed if its command passes, so none of the shortcuts below may skip them.
+	mustShow := slices.ContainsFunc(known, func(k local.Consequence) bool { return k.Kind != local.Next })
+	if g.Further && !mustShow {
+		return nil
+	}
+
 	c, err := g.try(s, cmd, actor)
 	if err != nil { // only the current state shows that the cluster will refuse it, too
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
@@ -67,14 +78,15 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 	}
 
 	switch {
-	case !g.DryRun && (err != nil || c.Approved): // the cluster will refuse it and record that, or it has already been approved
+	case !g.DryRun && !mustShow && (err != nil || c.Approved): // the cluster will refuse it and record that, or it has already been approved
 		return nil
 	case err != nil:
 		return err
 	}
 
+	c.local = known
 	r := c.run()
-	if g.DryRun || (r.Asks(g.Confirmed...) && r.Digest != g.Seen) {
+	if g.DryRun || (r.Asks() && r.Digest != g.Seen) {
 		return stopped{r}
 	}
 	return nil

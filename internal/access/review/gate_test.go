@@ -2,8 +2,10 @@ package review
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -17,35 +19,78 @@ func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 	s := healthy(3)
 	shown := dryRun(t, s, riskyCommand).Digest
 	another := dryRun(t, s, &fsm.RemoveNode{Node: "node2"}).Digest
+	final := []local.Consequence{{Kind: local.Final, Subject: "Token 1", Text: "It is erased", Field: "erase"}}
 
 	for _, c := range []struct {
-		name      string
-		cmd       fsm.Command
-		seen      string
-		confirmed []Kind
-		dryRun    bool
-		stops     bool
+		name    string
+		cmd     fsm.Command
+		seen    string
+		further bool
+		known   []local.Consequence
+		dryRun  bool
+		stops   bool
 	}{
 		{name: "no consequences", cmd: harmlessCommand},
 		{name: "nothing confirmed", cmd: riskyCommand, stops: true},
 		{name: "the review was seen", cmd: riskyCommand, seen: shown},
 		{name: "another review was seen", cmd: riskyCommand, seen: another, stops: true},
-		{name: "the request confirms all kinds", cmd: riskyCommand, confirmed: []Kind{Keys, Final}},
-		{name: "the request confirms one kind", cmd: riskyCommand, confirmed: []Kind{Final}, stops: true},
+		{name: "a local consequence", cmd: harmlessCommand, known: final, stops: true},
+		{name: "a local next step", cmd: harmlessCommand, known: []local.Consequence{{Kind: local.Next}}},
+		{name: "a local consequence that the review did not have", cmd: riskyCommand, seen: shown, known: final, stops: true},
+		{name: "a further node", cmd: riskyCommand, further: true},
+		{name: "a further node with a local consequence", cmd: riskyCommand, further: true, known: final, stops: true},
 		{name: "dry run without consequences", cmd: harmlessCommand, dryRun: true, stops: true},
 		{name: "dry run of a review that was seen", cmd: riskyCommand, seen: shown, dryRun: true, stops: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := gateOf(s)
 			g.Seen = c.seen
-			g.Confirmed = c.confirmed
+			g.Further = c.further
 			g.DryRun = c.dryRun
 
-			err := s.Review(g.Guard(t.Context()), c.cmd, console)
+			ctx := g.Guard(t.Context())
+			if err := local.Confirm(ctx, c.known...); err != nil {
+				t.Fatalf("a request with a review needs no field: %v", err)
+			}
+
+			err := s.Review(ctx, c.cmd, console)
 			if _, stopped := Of(err); stopped != c.stops || (!stopped && err != nil) {
 				t.Errorf("got %v, want a review: %t", err, c.stops)
 			}
 		})
+	}
+}
+
+// Only the review stands in for the field that confirms a local consequence.
+func TestLocalConsequenceWithoutAReview(t *testing.T) {
+	s := healthy(3)
+	erased := local.Consequence{Kind: local.Final, Subject: "Token 1", Text: "It is erased", Field: "erase"}
+	if err := local.Confirm(t.Context(), erased); err == nil {
+		t.Error("a script is not refused")
+	}
+
+	late := gateOf(s).Guard(t.Context())
+	if err := s.Review(late, harmlessCommand, console); err != nil {
+		t.Fatal(err)
+	}
+	if err := local.Confirm(late, erased); err == nil {
+		t.Error("a request that is past its review is not refused")
+	}
+
+	refused := gateOf(s).Guard(t.Context())
+	local.Show(refused, erased)
+	if err := s.Review(refused, refusedCommand, console); err == nil {
+		t.Error("a command that could not be previewed goes on, although nobody has seen its local consequence")
+	}
+
+	g := gateOf(s)
+	g.DryRun = true
+	dry := g.Guard(t.Context())
+	local.Show(dry, erased)
+	r, _ := Of(s.Review(dry, harmlessCommand, console))
+	checkSays(t, r, Final, "Token 1", "It is erased.")
+	if !slices.Equal(r.Confirm, []string{"erase"}) {
+		t.Errorf("the dry run names the fields %q", r.Confirm)
 	}
 }
 

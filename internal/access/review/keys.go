@@ -51,20 +51,24 @@ func (c *comparison) listLosses() {
 		}
 	}
 
-	slices.Sort(gone)
-	if len(gone) > 0 {
-		c.add(Keys, "No usable copy and no backup", "%s.", text.Some(gone, maxNames))
-	}
-
-	slices.Sort(saved)
-	if len(saved) > 0 {
-		c.add(Keys, "Only in a backup or in escrow", "%s.", text.Some(saved, maxNames))
-	}
+	c.listLost("No usable copy and no backup", gone)
+	c.listLost("Only in a backup or in escrow", saved)
 
 	for _, fp := range sorted(c.Before.Escrow.Keys) {
 		if _, stays := c.After.Escrow.Keys[fp]; !stays {
 			c.add(Keys, "Key "+c.Before.Escrow.Keys[fp].Label, "Loses its copy in escrow.")
 		}
+	}
+}
+
+func (c *comparison) listLost(subject string, names []string) {
+	slices.Sort(names)
+	switch {
+	case len(names) == 0:
+	case c.Loss != nil:
+		c.add(Keys, subject, "%s.", fleeting(text.Some(names, maxNames)))
+	default:
+		c.add(Keys, subject, "%s.", text.Some(names, maxNames))
 	}
 }
 
@@ -87,7 +91,7 @@ func (c *comparison) compareCopies(label string) {
 	}
 
 	if len(lost) > 0 {
-		c.add(Keys, "Slot "+label, "Loses the copies of %s on %s.", someKeys(lost), text.Some(nodes, maxNames))
+		c.add(Keys, "Slot "+label, "Loses the copies of %s on %s.", fleeting(someKeys(lost)), text.Some(nodes, maxNames))
 	}
 }
 
@@ -122,7 +126,7 @@ func (c *comparison) compareBackups(label string) {
 
 	maps.DeleteFunc(lost, func(fp, _ string) bool { return !inAny(was, fp) || inAny(is, fp) })
 	if len(lost) > 0 {
-		c.add(Keys, "Backups of slot "+label, "The stored ones no longer count for %s. A new backup needs the slot to be active.", someKeys(lost))
+		c.add(Keys, "Backups of slot "+label, "The stored ones no longer count for %s. A new backup needs the slot to be active.", fleeting(someKeys(lost)))
 	}
 }
 

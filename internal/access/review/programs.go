@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -43,6 +44,32 @@ func (c *comparison) compareApplications(label string) {
 	}
 }
 
+// compareKnownCodes lists the applications that still know an authentication code which Keyferry no longer gives them.
+func (c *comparison) compareKnownCodes() {
+	for _, name := range sorted(c.Before.Apps) {
+		if known := explain.KeepsCodes(c.Before.Apps[name], c.After.Apps[name]); known != "" {
+			c.add(Next, "Application "+name, "%s", known)
+		}
+	}
+}
+
+// compareSharedTokens lists the nodes on which a slot closes, because they see a token whose code another node changes.
+func (c *comparison) compareSharedTokens(label string) {
+	var closed []string
+	for node, same := range c.Before.Slots[label].SameTokens() {
+		if _, newCode := c.seatAfter(label, node); newCode && slices.Contains(c.Nodes, node) {
+			closed = append(closed, same...)
+		}
+	}
+
+	closed = slices.DeleteFunc(closed, func(node string) bool { return node == c.Nodes[0] })
+	slices.Sort(closed)
+	if closed = slices.Compact(closed); len(closed) > 0 {
+		c.add(Programs, "Slot "+label, "The same token is seen by %s. The slot closes there, until somebody enters the new authentication code.",
+			text.Some(closed, maxNames))
+	}
+}
+
 // compareApplicationKeys lists the applications whose token loses a key, or its name. Keyferry does not know which keys they use.
 func (c *comparison) compareApplicationKeys(label string) {
 	if c.sameKeys(label) {
@@ -64,7 +91,7 @@ func (c *comparison) compareApplicationKeys(label string) {
 		}
 
 		if len(gone) > 0 {
-			c.add(Programs, "Application "+name, "Uses slot %s, and may no longer find %s.", label, someKeys(gone))
+			c.add(Programs, "Application "+name, "Uses slot %s, and may no longer find %s.", label, fleeting(someKeys(gone)))
 		}
 	}
 }
@@ -125,12 +152,13 @@ func (c *comparison) compareClients(label string) {
 	for _, name := range sorted(c.Before.SigningClients) {
 		client := c.Before.SigningClients[name]
 		then := c.After.SigningClients[name]
+		if client.Slot == label && then.Name == "" {
+			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
+		}
 		if client.Slot != label || !c.now.Before(client.Until) || (sameSlot && reflect.DeepEqual(client, then)) {
 			continue
 		}
-		if then.Name == "" {
-			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
-		}
+
 		if was == nil {
 			was = c.activeKeys(c.Before, label)
 			is = c.activeKeys(c.After, label)
@@ -145,7 +173,7 @@ func (c *comparison) compareClients(label string) {
 		rights := slices.DeleteFunc(slices.Clone(client.Granted()), func(r string) bool { return slices.Contains(then.Granted(), r) })
 		switch {
 		case len(lost) > 0:
-			c.add(Programs, "Client "+name, "Can no longer use %s.", someKeys(lost))
+			c.add(Programs, "Client "+name, "Can no longer use %s.", fleeting(someKeys(lost)))
 		case then.Name != "" && len(rights) > 0:
 			c.add(Programs, "Client "+name, "Loses these rights: %s.", text.And(rights))
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -35,9 +36,10 @@ type Review struct {
 	Action       string        `json:"action,omitempty"`  // its name in the audit log; empty if there is nothing to do
 	Warning      string        `json:"warning,omitempty"` // a protection that it undoes, or a loss
 	Consequences []Consequence `json:"consequences"`
-	Slots        []string      `json:"slots,omitempty"`  // to which somebody gains access
-	Loss         string        `json:"loss,omitempty"`   // the ID that the action needs as accept_loss
-	Digest       string        `json:"digest,omitempty"` // changes with the consequences, but not with the names and numbers of keys
+	Slots        []string      `json:"slots,omitempty"`   // to which somebody gains access
+	Loss         string        `json:"loss,omitempty"`    // the ID that the action needs as accept_loss
+	Confirm      []string      `json:"confirm,omitempty"` // fields of the request that must be true, unless it has the digest
+	Digest       string        `json:"digest,omitempty"`  // changes with the consequences; a call with it as reviewed has exactly these
 }
 
 // A Consequence is one effect of an action.
@@ -47,9 +49,23 @@ type Consequence struct {
 	Text    string `json:"text"`
 }
 
-// Asks reports whether a person has to confirm the review, who has already confirmed some kinds of consequences.
-func (r Review) Asks(confirmed ...Kind) bool {
-	return r.Warning != "" || slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return c.Kind != Next && !slices.Contains(confirmed, c.Kind) })
+// Asks reports whether a person has to confirm the review.
+func (r Review) Asks() bool { return r.Warning != "" || r.Has(Access, Programs, Keys, Final) }
+
+// Has reports whether the review has a consequence of one of the kinds.
+func (r Review) Has(kinds ...Kind) bool {
+	return slices.ContainsFunc(r.Consequences, func(c Consequence) bool { return slices.Contains(kinds, c.Kind) })
+}
+
+// Paragraph returns what a person has to confirm as one paragraph, for a refusal.
+func (r Review) Paragraph() string {
+	sentences := []string{r.Warning}
+	for _, c := range r.Consequences {
+		if c.Kind != Next {
+			sentences = append(sentences, c.Subject+": "+c.Text)
+		}
+	}
+	return strings.TrimSpace(strings.Join(sentences, " "))
 }
 
 // Sections groups the consequences by kind.
@@ -74,8 +90,9 @@ type comparison struct {
 	now     time.Time
 	peers   Peers
 	offline []string
+	local   []local.Consequence
 	review  Review
-	shown   []string // the input of the digest. It has no names of keys, or an action on a slot that keeps getting keys could never be confirmed
+	shown   []string // the input of the digest
 }
 
 func (c *comparison) run() Review {
@@ -83,30 +100,87 @@ func (c *comparison) run() Review {
 	c.compareAccess()
 	c.comparePolicies("", c.Before.Policies, c.After.Policies)
 	for _, label := range sorted(c.Before.Slots) {
-		c.compareApplications(label)
-		c.compareApplicationKeys(label)
-		c.compareClients(label)
-		c.compareWithEscrow(label)
-		c.compareCopies(label)
-		c.compareUnlisted(label)
-		c.compareBackups(label)
-		c.compareSettings(label)
+		c.compareSlot(label)
 	}
 
+	c.compareHiddenSlots()
 	c.compareOfficers()
 	c.compareAPITokens()
+	c.compareKnownCodes()
 	c.listUncopied()
+	c.describeAction()
 	c.compareCluster()
+	c.listLocal()
 	c.listLosses()
 	c.listNodesLeftOut()
-	c.review.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", c.review.Slots, c.shown)))
+	c.review.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", c.Act, c.review.Slots, c.shown)))
 	return c.review
 }
 
+func (c *comparison) compareSlot(label string) {
+	c.compareApplications(label)
+	c.compareApplicationKeys(label)
+	c.compareClients(label)
+	c.compareSharedTokens(label)
+	c.compareCustodians(label)
+	c.compareWithEscrow(label)
+	c.compareCopies(label)
+	c.compareUnlisted(label)
+	c.compareBackups(label)
+	c.compareSettings(label)
+	c.compareIsolation(label)
+}
+
+// hiddenEffects says what a kind of consequence means for slots that the actor does not see.
+var hiddenEffects = []Consequence{
+	{Kind: Programs, Text: "Programs that use them stop."},
+	{Kind: Keys, Text: "Their keys lose copies or backups."},
+	{Kind: Final, Text: "The action changes them in a way that cannot be undone."},
+}
+
+// compareHiddenSlots says which kinds of consequences the action has in slots that the actor does not see. It names nothing in them.
+func (c *comparison) compareHiddenSlots() {
+	whole := comparison{Preview: c.Preview, now: c.now, peers: c.peers, offline: c.offline}
+	whole.Before = c.Before.Whole()
+	for _, label := range sorted(whole.Before.Slots) {
+		if _, visible := c.Before.Slots[label]; !visible {
+			whole.compareSlot(label)
+		}
+	}
+
+	for _, effect := range hiddenEffects {
+		if whole.review.Has(effect.Kind) {
+			c.add(effect.Kind, "Slots that you do not see", "%s", effect.Text)
+		}
+	}
+}
+
+// listLocal lists the consequences that only the acting node knows.
+func (c *comparison) listLocal() {
+	for _, k := range c.local {
+		c.add(Kind(k.Kind), k.Subject, "%s.", strings.TrimSuffix(k.Text, "."))
+		if k.Field != "" && !k.Confirmed && !slices.Contains(c.review.Confirm, k.Field) {
+			c.review.Confirm = append(c.review.Confirm, k.Field)
+		}
+	}
+}
+
+// A fleeting text names the keys that a slot happens to have now. The digest leaves it out, or an action on a slot that keeps getting
+// keys could never be confirmed. Never use it for keys that are lost or sealed, unless the ID of a loss covers them.
+type fleeting string
+
+// add lists a consequence. A confirmation is bound to its whole text, except for fleeting arguments.
 func (c *comparison) add(kind Kind, subject, format string, args ...any) {
 	c.review.Consequences = append(c.review.Consequences, Consequence{kind, subject, fmt.Sprintf(format, args...)})
-	if kind != Next {
-		c.shown = append(c.shown, string(kind), subject, format)
+	if kind == Next {
+		return
+	}
+
+	c.shown = append(c.shown, string(kind), subject, format)
+	for _, arg := range args {
+		if _, skip := arg.(fleeting); !skip {
+			c.shown = append(c.shown, fmt.Sprint(arg))
+		}
 	}
 }
 

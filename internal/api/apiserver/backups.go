@@ -110,13 +110,22 @@ func testDestinations(c *call, q api.TestDestinationsRequest) ([]backups.Trial, 
 }
 
 func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.RecoveryCode, error) {
+	if q.Replace {
+		change.ShowSteps(c.ctx, c.situation().BackupChange())
+	}
+	if q.Replace || c.m.State().Backup.Code.Digest() == "" {
+		if err := c.m.Backups.ReviewNewCode(c.ctx, c.actor); err != nil {
+			return api.RecoveryCode{}, err
+		}
+	}
+
 	code, err := c.m.Backups.NewCode(c.actor, q.Replace)
 	defer clear(code)
 	return api.RecoveryCode{Code: string(code)}, err
 }
 
 func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.View, error) {
-	if q.Again || q.Discard {
+	if (q.Again || q.Discard) && !c.dryRun {
 		c.m.Backups.DiscardCode(c.actor)
 	}
 	if q.Discard {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
@@ -32,6 +33,9 @@ func addCard(c *call, q api.CardAnswer) (backups.View, error) {
 }
 
 func useCards(c *call, q api.UseCardsRequest) (backups.View, error) {
+	s := c.m.State()
+	change.ShowSteps(c.ctx, c.situation().BackupChange())
+	change.ShowChoice(c.ctx, s, c.cfg.Situation.Backups(s).Cards, q.Need, q.Cards)
 	return c.backupStatus(c.m.Backups.Protect(c.ctx, c.actor, q.Need, q.Cards))
 }
 

@@ -111,11 +111,13 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 	}
 
 	for _, r := range s.routes {
-		if serves(r.op) {
-			mount("", r)
-		}
-		if serves(r.op) && r.op.DryRun {
+		switch {
+		case !serves(r.op):
+		case r.op.IsRisky():
+			mount("", r.reviewed())
 			mount(api.DryRunPrefix, r.dryRun())
+		default:
+			mount("", r)
 		}
 	}
 

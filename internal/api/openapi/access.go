@@ -34,7 +34,7 @@ var reachNames = map[api.Reach]string{api.SocketOnly: "socket", api.Network: "ne
 
 func accessExtensions(op *api.Operation) map[string]any {
 	extensions := map[string]any{"x-reach": reachNames[op.Reach]}
-	if op.DryRun {
+	if op.IsRisky() {
 		extensions["x-dry-run"] = true
 	}
 	if op.May != "" {

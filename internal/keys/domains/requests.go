@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/node/acts"
@@ -86,6 +87,11 @@ func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q R
 		return step{}, nil, err
 	}
 
+	if chosen.officer || chosen.opened {
+		local.Show(ctx, local.Consequence{Kind: local.Access, Subject: "Root on " + c.h.Name(),
+			Text: "Could take all keys of slot " + label + " during the ceremony, so make sure that you trust this machine"})
+	}
+
 	act := actOf(q.Step)
 	act.Detail = c.detail(q.Step, token)
 	act.Actor = c.actor
@@ -154,7 +160,6 @@ type step struct {
 func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
-	var ask acts.Unconfirmed
 	switch {
 	case !slices.Contains([]string{Create, Join, Replace, Relock, AddSpare, RemoveSpare}, q.Step):
 		return step{}, acts.Refuse("the step is %q, %q, %q, %q, %q or %q, not %q", Create, Join, Replace, Relock, AddSpare, RemoveSpare, acts.Clipped(q.Step))
@@ -170,12 +175,14 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 			joining = "The token would neither get, restore nor create private keys until its domain key is marked, so try the HSM's tool on another slot first. " +
 				"If Keyferry has created the token, nobody can log in as its security officer to mark the key"
 		}
-		ask.Unless(q.Confirm, "confirm", "The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
-		return step{do: ceremony.create, officer: true, vouches: q.Mark}, ask.Refusal()
+		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "Create a spare code",
+			Text: "Until then, a lost recovery code would keep the private keys out of new backups and tokens"})
+		return step{do: ceremony.create, officer: true, vouches: q.Mark}, c.confirm(ctx, q, local.Final,
+			"The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
 	case d.ID == "":
 		return step{}, acts.Refuse("slot %q has no key domain: create one first", label)
 	case q.Step == AddSpare || q.Step == RemoveSpare:
-		return c.chooseSpare(s, token, q)
+		return c.chooseSpare(ctx, s, token, q)
 	case len(q.Spare) > 0 && (q.Step != Relock || len(q.Previous) > 0):
 		return step{}, acts.Refuse("the spare code only relocks a domain, instead of the previous recovery code: enter one of the two")
 	case len(q.Spare) > 0 && !d.HasSpare():
@@ -185,8 +192,8 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 		if d.HasSpare() {
 			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
 		}
-		ask.Unless(q.Confirm, "confirm", "The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
-		return step{do: ceremony.create, officer: true, vouches: true}, ask.Refusal()
+		return step{do: ceremony.create, officer: true, vouches: true}, c.confirm(ctx, q, local.Final,
+			"The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
 	case len(q.Spare) > 0 && d.Opens(s.Backup):
 		return step{}, acts.Refuse("the key domain of slot %q needs no relocking yet: first replace the recovery code or the smart card that is lost", label)
 	case q.Step == Relock && d.Opens(s.Backup):
@@ -206,6 +213,11 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 	}
 	needsCode := len(q.Code) > 0 || !c.mayTake(d)
 	return step{do: ceremony.join, officer: true, opened: needsCode, vouches: needsCode}, nil
+}
+
+// confirm adds a consequence of a step to its review. A request without one must have set Confirm.
+func (c ceremony) confirm(ctx context.Context, q Request, kind local.Kind, text string) error {
+	return local.Confirm(ctx, local.Consequence{Kind: kind, Subject: "Key domain", Text: text, Field: "confirm", Confirmed: q.Confirm})
 }
 
 func mustRelock(label string) error {

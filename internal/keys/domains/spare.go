@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domainkey"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -93,7 +94,7 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 
 // chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, to prove that the domain can still be opened without
 // the spare code.
-func (c ceremony) chooseSpare(s *fsm.State, token *hsm.Token, q Request) (step, error) {
+func (c ceremony) chooseSpare(ctx context.Context, s *fsm.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
 	serial := c.slot.Seats[c.h.Name()].Serial
@@ -111,10 +112,10 @@ func (c ceremony) chooseSpare(s *fsm.State, token *hsm.Token, q Request) (step, 
 	case q.Step == RemoveSpare && !d.HasSpare():
 		return step{}, acts.Refuse("the key domain of slot %q has no spare code", label)
 	case q.Step == RemoveSpare:
-		var ask acts.Unconfirmed
-		ask.Unless(q.Confirm, "confirm", "If the recovery code or a required smart card is then lost, the private keys of slot "+label+
-			" cannot reach a new backup or token")
-		return step{do: ceremony.removeSpare, opened: true, vouches: true}, ask.Refusal()
+		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "Destroy the paper",
+			Text: "The spare code still works with earlier copies of the cluster's data"})
+		return step{do: ceremony.removeSpare, opened: true, vouches: true}, c.confirm(ctx, q, local.Keys,
+			"If the recovery code or a required smart card is then lost, the private keys of slot "+label+" cannot reach a new backup or token")
 	}
 
 	if err := s.Follows(&fsm.SetDomain{Sealed: fsm.SealedDomain{Spare: fsm.SpareSeal{Set: c.h.Now()}}}); err != nil {

@@ -75,6 +75,8 @@ type Reviewing struct {
 	Wanted bool     `json:"wanted,omitempty"`
 	Nodes  []string `json:"nodes,omitempty"` // that the form selects; the sender then shows the review
 	Seen   string   `json:"seen,omitempty"`  // see review.Gate
+
+	Further bool `json:"further,omitempty"` // in place of Wanted, after an earlier node has acted; see review.Gate
 }
 
 // A Login is a session of an account.

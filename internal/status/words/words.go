@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -467,5 +468,4 @@ var backupCauses = map[catalog.Cause]string{
 func BackupCause(c catalog.Cause) string { return backupCauses[c] }
 
 // AllNeeded is the warning for a slot whose threshold equals the number of its custodians.
-const AllNeeded = "Every custodian is needed. If one of them loses their passphrase or only card, the slot cannot be activated again, " +
-	"and its keys must come from a backup. Name more custodians than are needed."
+const AllNeeded = explain.AllNeeded

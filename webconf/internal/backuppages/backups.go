@@ -134,13 +134,12 @@ func planBackups(c *base.Call) error {
 
 // A RecoveryCodeView is the data of the page that creates or confirms a recovery code.
 type RecoveryCodeView struct {
-	Code    string        // a new one, which is shown once
-	Replace bool          // the page asks whether to create another
-	Needs   []change.Task // what that would need
+	Code    string // a new one, which is shown once
+	Replace bool   // the page asks whether to create another
 }
 
 func recoveryCodePage(c *base.Call) error {
-	return c.Show(RecoveryCodeOf(RecoveryCodeView{Replace: c.QueryParams().Has("replace"), Needs: c.Glance().BackupChange().Another}, nil))
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Replace: c.QueryParams().Has("replace")}, nil))
 }
 
 func showRecoveryCode(c *base.Call, f *base.Form) error {
@@ -163,7 +162,16 @@ func RecoveryCodeOf(v RecoveryCodeView, f *base.Form) base.Page {
 // newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that it cannot be copied from this one.
 func newRecoveryCode(c *base.Call) error {
 	f := c.ReadForm("new")
-	text, err := c.Member.Backups.NewCode(c.Actor, f.Text("replace") != "")
+	replace := f.Text("replace") != ""
+	if replace {
+		ctx := c.Request().Context()
+		change.ShowSteps(ctx, c.Glance().BackupChange())
+		if err := c.Member.Backups.ReviewNewCode(ctx, c.Actor); err != nil {
+			return err
+		}
+	}
+
+	text, err := c.Member.Backups.NewCode(c.Actor, replace)
 	if err != nil {
 		return err
 	}

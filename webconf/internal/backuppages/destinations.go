@@ -192,9 +192,8 @@ func saveDestination(c *base.Call) error {
 
 func removeDestinationDialog(name string) base.Dialog {
 	return base.Dialog{Title: "Remove " + name, Nav: paths.Destinations, Guide: base.DestinationGuide,
-		Text:    []string{"No node stores backups there any more. The files stay, and you can still upload one to restore it."},
-		Warning: "The backups in " + name + " no longer count. A key that is in no other backup is then reported as not backed up.",
-		Fields:  []base.Input{base.ConfirmNameInput(name)}, Action: paths.Destinations + "/" + name + "/remove", Button: "Remove destination", Danger: true}
+		Text:   []string{"No node stores backups there any more. The files stay, and you can still upload one to restore it."},
+		Fields: []base.Input{base.ConfirmNameInput(name)}, Action: paths.Destinations + "/" + name + "/remove", Button: "Remove destination", Danger: true}
 }
 
 func removeDestinationPage(c *base.Call, d fsm.Destination) error {

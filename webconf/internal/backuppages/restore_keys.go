@@ -119,8 +119,6 @@ func restoreBackupKeys(c *base.Call) error {
 		return c.Done("/jobs", "The keys are being restored.")
 	case httperr.Approval(err) != "":
 		return awaitApprovals(c, err)
-	case f.MarkUnconfirmed(err):
-		return showOpenedBackup(c, f)
 	}
 
 	if err := f.Blame("", err); err != nil {

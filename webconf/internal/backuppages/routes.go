@@ -4,7 +4,6 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -24,15 +23,17 @@ func backupRoutes() []base.Route {
 		base.Post("/backups/file", fsm.MayMakeBackups, base.FileOf(api.DownloadBackup)).Forwardable(),
 		base.Post("/backups/plan", fsm.MayManageBackups, planBackups),
 		base.Get("/backups/code", fsm.MayManageBackups, recoveryCodePage),
-		base.Post("/backups/code", fsm.MayManageBackups, newRecoveryCode),
-		base.Post("/backups/code/confirm", fsm.MayManageBackups, confirmRecoveryCode).Confirms(review.Access),
+		base.Post("/backups/code", fsm.MayManageBackups, newRecoveryCode).Prepares(),
+		base.Post("/backups/code/confirm", fsm.MayManageBackups, confirmRecoveryCode),
 		base.Get("/backups/accounts", fsm.MayView, disabledAccountsPage),
-		base.Post("/backups/accounts", fsm.MayManageAccounts, enableAccounts).Confirms(base.AllKinds...),
+		base.Post("/backups/accounts", fsm.MayManageAccounts, enableAccounts).
+			Unreviewed("it enables several accounts with the roles that they had before the restore, which its page lists"),
 
 		base.Get("/backups/sheet", fsm.MayView, sheetPage),
 
 		base.Get(base.ChangeCodePath, fsm.MayView, changePage),
-		base.Post(base.ChangeCodePath, fsm.MayMakeBackups, submitChange).Confirms(base.AllKinds...),
+		base.Post(base.ChangeCodePath, fsm.MayMakeBackups, submitChange).
+			Unreviewed("it finishes a change that has been reviewed, with one ceremony for each key domain"),
 		base.Get(changeCardsPath+":id", fsm.MayMakeBackups, changeCardsPage),
 		base.Post(changeCardsPath+":id", fsm.MayMakeBackups, submitChangeCard),
 
@@ -55,7 +56,7 @@ func escrowRoutes() []base.Route {
 		base.Post("/coverage/:label/:fingerprint/escrow", fsm.MayManageKeys, escrowKey).Forwardable(),
 		base.Get(paths.Escrow+"/keys/:fingerprint", fsm.MayView, escrowedPage),
 		base.Post(paths.Escrow+"/keys/:fingerprint/recover", fsm.MayRecover, recoverKey).Forwardable(),
-		base.Post(paths.Escrow+"/keys/:fingerprint/remove", fsm.MayManageEscrow, dropEscrowedKey).Confirms(base.LossKinds...),
+		base.Post(paths.Escrow+"/keys/:fingerprint/remove", fsm.MayManageEscrow, dropEscrowedKey),
 	}
 }
 
@@ -78,7 +79,8 @@ func restoreRoutes() []base.Route {
 		base.Post(base.RestoreFlowPath+"/card", fsm.MayManageSlots, submitFlowCard).Forwardable(),
 		base.Post(base.RestoreFlowPath+"/stop", fsm.MayTendCodes, stopFlow).Forwardable(),
 		base.Post(base.RestoreFlowPath+"/invitations", fsm.MayManageNodes, inviteLostNodes),
-		base.Post(base.RestoreFlowPath+"/custodians", fsm.MayManageAccounts, enableCustodians).Confirms(base.AllKinds...),
+		base.Post(base.RestoreFlowPath+"/custodians", fsm.MayManageAccounts, enableCustodians).
+			Unreviewed("it enables several custodians with the roles that they had before the restore"),
 
 		base.Get(base.RehearsalPath, fsm.MayView, rehearsalPage),
 		base.Get(paths.Checklist, fsm.MayView, checklistPage),
@@ -96,8 +98,7 @@ func destinationRoutes() []base.Route {
 		base.Get(destinationRoute, fsm.MayManageBackups, base.WithObject(findDestination, changeDestinationPage)),
 		base.Post(destinationRoute, fsm.MayManageBackups, saveDestination),
 		base.Get(destinationRoute+"/remove", fsm.MayManageBackups, base.WithObject(findDestination, removeDestinationPage)),
-		base.Post(destinationRoute+"/remove", fsm.MayManageBackups, base.WithObject(findDestination, removeDestination)).
-			Confirms(base.LossKinds...),
+		base.Post(destinationRoute+"/remove", fsm.MayManageBackups, base.WithObject(findDestination, removeDestination)),
 	}
 }
 

@@ -66,8 +66,17 @@ func (r Route) runOn(c *Call, nodes []string) error {
 	// form for a new slot, "code" is the code to set, and is not tried.
 	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot")
 	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
-		// A redirect means that the node has acted. Its review has covered all selected nodes, so the remaining nodes need none.
-		defer func() { c.Review.Wanted = c.Review.Wanted && a.Redirect == "" }()
+		// A redirect means that the node has acted. Its review has covered all selected nodes, except for what only they know.
+		defer func() {
+			if c.Review.Wanted && a.Redirect != "" {
+				c.Review.Wanted = false
+				c.Review.Further = true
+			}
+		}()
+
+		if c.Review.Further {
+			c.Review.Nodes = nodes[slices.Index(nodes, node):]
+		}
 		c.ExtendDeadline(UploadTime)
 		if node != here {
 			return c.sendForm(node)
@@ -79,6 +88,7 @@ func (r Route) runOn(c *Call, nodes []string) error {
 	})
 
 	c.ExtendDeadline(UploadTime)
+	c.Review.Nodes = nodes
 	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
 		return c.askReviewOn(run, at)
 	}

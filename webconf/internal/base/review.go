@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/access/review"
@@ -19,12 +18,6 @@ import (
 // changes anything, kept in memory (see review_pending.go), and answered with its review. When the user confirms, the kept form is handled
 // again, together with the digest of the review that the user saw. A "loss" is a consequence that the cluster itself refuses, unless the
 // request accepts it by its ID.
-
-// Kinds of consequences that the page of a form can show itself: those of a loss, or all.
-var (
-	LossKinds = []review.Kind{review.Keys, review.Final}
-	AllKinds  = []review.Kind{review.Access, review.Programs, review.Keys, review.Final}
-)
 
 // ReviewedField has the ID of a pending form.
 const ReviewedField = "review_id"
@@ -70,12 +63,19 @@ func (c *Call) resumeReviewed() error {
 
 // handleReviewed runs the handler of a route, which stops before an action with consequences that the user has not seen.
 func (r Route) handleReviewed(c *Call) error {
-	// Only forms of logged-in users on a member of a cluster are reviewed. A form whose own page shows all kinds of consequences needs no
-	// review.
-	if c.Review.Wanted && c.Member != nil && c.Actor.Kind != "" && r.ReadsForm() && !slices.Equal(r.confirmed, AllKinds) {
-		gate := review.Gate{Node: c.Member.Name(), Others: c.Review.Nodes, Peers: c.Member.Peers, Log: c.Member, Confirmed: r.confirmed, Seen: c.Review.Seen}
-		c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
+	// Only forms of logged-in users on a member of a cluster are reviewed.
+	wanted := c.Review.Wanted || c.Review.Further
+	if !wanted || c.Member == nil || c.Actor.Kind == "" || !r.ReadsForm() || r.exemption != "" {
+		return r.Handle(c)
 	}
+
+	if r.prepares {
+		c.Console.Reviews.prepare(c.Actor.Name, c.Review.Seen)
+	}
+
+	gate := review.Gate{Node: c.Member.Name(), Others: c.Review.Nodes, Peers: c.Member.Peers, Log: c.Member, Further: c.Review.Further,
+		Seen: cmp.Or(c.Review.Seen, c.Console.Reviews.prepared(c.Actor.Name))}
+	c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
 	return r.Handle(c)
 }
 
@@ -95,7 +95,9 @@ type ReviewView struct {
 }
 
 // Harms reports whether the action does more than give access.
-func (v ReviewView) Harms() bool { return v.Asks(review.Access) }
+func (v ReviewView) Harms() bool {
+	return v.Warning != "" || v.Has(review.Programs, review.Keys, review.Final)
+}
 
 // Page returns the review as a page.
 func (v ReviewView) Page() Page {

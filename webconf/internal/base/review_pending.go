@@ -27,6 +27,38 @@ type PendingForm struct {
 type pendingForms struct {
 	mu    sync.Mutex
 	forms map[string]PendingForm
+	ahead map[string]confirmation // by account; see Route.Prepares
+}
+
+// A confirmation is the digest of a review that was confirmed before its action.
+type confirmation struct {
+	digest string
+	time   time.Time
+}
+
+// prepareTime bounds how long a confirmation counts for a later form. It leaves time to write a code down, or to fetch a card.
+const prepareTime = 30 * time.Minute
+
+// prepare keeps the digest of a review for the form that carries out its action. An empty digest drops the earlier one.
+func (p *pendingForms) prepare(account, digest string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.ahead == nil {
+		p.ahead = map[string]confirmation{}
+	}
+	p.ahead[account] = confirmation{digest, time.Now()}
+}
+
+// prepared returns the digest that prepare has kept, or "".
+func (p *pendingForms) prepared(account string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if c := p.ahead[account]; time.Since(c.time) < prepareTime {
+		return c.digest
+	}
+	return ""
 }
 
 // Put stores the form of an account in place of its earlier one, until it expires.
@@ -62,4 +94,5 @@ func (p *pendingForms) Drop(account string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.forms, account)
+	delete(p.ahead, account)
 }

@@ -3,7 +3,6 @@ package base
 import (
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -20,7 +19,8 @@ type Route struct {
 	forwarded bool           // see Forwardable
 	selection selectableForm // see Selectable
 	ask       question       // see AskFirst
-	confirmed []review.Kind  // see Confirms
+	exemption string         // see Unreviewed
+	prepares  bool           // see Prepares
 }
 
 // Permissions of routes that no role is about.
@@ -81,9 +81,19 @@ func (r Route) AskFirst(ask question) Route {
 	return r
 }
 
-// Confirms declares the kinds of consequences that the form's own page shows. The review leaves them out, so that nobody is asked twice.
-func (r Route) Confirms(kinds ...review.Kind) Route {
-	r.confirmed = kinds
+// Unreviewed exempts a form from the review of consequences, for a reason. A loss is still refused until the user accepts its ID.
+func (r Route) Unreviewed(reason string) Route {
+	r.exemption = reason
+	return r
+}
+
+// Exemption returns why a form gets no review, or "".
+func (r Route) Exemption() string { return r.exemption }
+
+// Prepares declares that a form only prepares an action, which a later form carries out. If the user has confirmed the review here, that
+// form asks again only if the consequences have changed.
+func (r Route) Prepares() Route {
+	r.prepares = true
 	return r
 }
 

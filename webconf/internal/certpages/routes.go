@@ -47,7 +47,7 @@ func crlRoutes() []base.Route {
 		base.Head("/crl/:file", base.Public, publicCRL),
 
 		base.Get(crlRoute+"/revoke", fsm.MayManageKeys, revokePage).Forwardable(),
-		base.Post(crlRoute+"/revoke", fsm.MayManageKeys, revokeCertificate).Forwardable().Confirms(base.LossKinds...),
+		base.Post(crlRoute+"/revoke", fsm.MayManageKeys, revokeCertificate).Forwardable(),
 		base.Post(crlRoute+"/import", fsm.MayManageKeys, importCRL).Limit(4 * api.MaxCRLFile).Forwardable(), // so that the form can name the limit
 		base.Post(crlRoute+"/confirm", fsm.MayManageKeys, confirmCRL).Forwardable(),
 	}

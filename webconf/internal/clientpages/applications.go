@@ -229,13 +229,9 @@ func warnOfCodes(c *base.Call, before, after fsm.App) {
 // RemoveApplicationDialog asks whether to remove an application.
 func RemoveApplicationDialog(a fsm.App) base.Dialog {
 	path := paths.Application(a.Name)
-	d := base.Dialog{Title: "Remove " + a.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: a.Name, Path: path}}, Back: path,
+	return base.Dialog{Title: "Remove " + a.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: a.Name, Path: path}}, Back: path,
 		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
 		Fields: []base.Input{base.ConfirmNameInput(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
-	if a.Delivery.Delivers() {
-		d.Warning = "The program keeps any authentication code that it got, and can use the keys until you replace that code on the page of each slot."
-	}
-	return d
 }
 
 func removeApplicationPage(c *base.Call, a fsm.App) error {

@@ -4,7 +4,6 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -28,8 +27,7 @@ func applicationRoutes() []base.Route {
 		base.Post("/applications/:name", fsm.MayManageApps, base.WithObject(findApplication, changeApplication)).Forwardable(),
 		base.Get("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplicationPage)),
 		base.Post("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplication)).
-			Forwardable().
-			Confirms(base.AllKinds...),
+			Forwardable(),
 		base.Post("/applications/:name/restart", fsm.MayRestartApps, base.WithObject(findApplication, restartApplication)).
 			Forwardable(),
 	}
@@ -45,10 +43,10 @@ func signingRoutes() []base.Route {
 		base.Get(SigningPath+"/:name", fsm.MayView, signingClientPage),
 		base.Get(SigningPath+"/:name/revoke", fsm.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
 		base.Post(SigningPath+"/resume", fsm.MayManageKeys, resumeSigningClient),
-		base.Post(SigningPath+"/revoke", fsm.MayManageKeys, revokeSigningClient).Confirms(base.AllKinds...),
+		base.Post(SigningPath+"/revoke", fsm.MayManageKeys, revokeSigningClient),
 
 		base.Get(SigningPath+"/:name/code", fsm.MayManageKeys, newCodePage),
-		base.Post(SigningPath+"/:name/code", fsm.MayManageKeys, createClientCode).Confirms(review.Access),
+		base.Post(SigningPath+"/:name/code", fsm.MayManageKeys, createClientCode),
 	}
 }
 

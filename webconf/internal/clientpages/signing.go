@@ -256,7 +256,7 @@ func managedClient(c *base.Call) (fsm.SigningClient, error) {
 func revokeClientPage(c *base.Call, client fsm.SigningClient) error {
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
-		Text:   []string{"The program can no longer use keys on any node. This cannot be undone."},
+		Text:   []string{"Revoke a client that is no longer needed, or whose credential was exposed."},
 		Hidden: []base.Given{{Name: "name", Value: client.Name}},
 		Action: SigningPath + "/revoke", Button: "Revoke client", Danger: true}.Page(base.NewForm("revoke", nil)))
 }

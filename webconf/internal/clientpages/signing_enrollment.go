@@ -70,21 +70,11 @@ func showNewCode(c *base.Call, f *base.Form) error {
 		guide = replicasGuide + "#replace-the-credential"
 	}
 
-	effect := "An earlier code stops working."
-	switch {
-	case client.Suspended:
-		effect = "This ends the suspension. The credential from before the restore never works again."
-	case client.Enrolled() && client.Replicas:
-		effect = "The current credential keeps working after it is replaced, so that no copy fails. If it was exposed, revoke the client instead."
-	case client.Enrolled():
-		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
-	}
-
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "New enrollment code for " + client.Name, Nav: base.ProgramsPath,
 		Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Guide:  guide,
-		Text:   []string{use, effect},
+		Text:   []string{use},
 		Action: path + "/code", Button: "Create code"}.Page(f))
 }
 

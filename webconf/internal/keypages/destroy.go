@@ -3,31 +3,24 @@ package keypages
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A DestroyView is the data of the form that destroys a key on all nodes.
 type DestroyView struct {
-	Key      coverage.KeyCoverage
-	Name     string // to be typed
-	Path     string // of the form
-	Apps     []string
-	Clients  []string // clients that may use the key
-	BackedUp catalog.Fallback
-	Ordered  *fsm.Destruction // it was ordered already
+	Key     coverage.KeyCoverage
+	Name    string           // to be typed
+	Path    string           // of the form
+	Ordered *fsm.Destruction // it was ordered already
 }
 
-// destroyPage says what it means to destroy a key everywhere, before somebody does.
+// destroyPage shows the form that destroys a key, or the order if there is one.
 func destroyPage(c *base.Call) error {
 	if _, absent := absentKey(c); absent {
 		return c.SeeOther(paths.Key(c.KeyInPath()))
@@ -46,12 +39,6 @@ func showDestroy(c *base.Call, f *base.Form) error {
 // DestroyPageOf returns the form that destroys a key on all nodes.
 func DestroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *base.Form) base.Page {
 	v := DestroyView{Key: k, Name: cmp.Or(k.Key.Label, k.Key.ID), Path: paths.Destroy(k.Slot, k.Key.Fingerprint)}
-	v.BackedUp, v.Clients = catalog.FallbackOf(s.State, k.Slot, k.Key.Fingerprint), signing.WithRights(s.State, signing.ClientsOf(s.State, k.Slot, k.Key.Fingerprint, s.Now))
-	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
-		if slices.Contains(s.State.Apps[name].Slots, k.Slot) {
-			v.Apps = append(v.Apps, name)
-		}
-	}
 	if d, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
 		v.Ordered = &d
 	}

@@ -3,13 +3,10 @@ package keypages
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -40,24 +37,11 @@ func renameEffect(slot fsm.Slot) string {
 func renameKeyDialog(s *fsm.State, node, slot string, key fsm.Held) base.Dialog {
 	path := paths.Key(slot, key.Fingerprint)
 	name := cmp.Or(key.Label, "ID "+key.ID)
-	d := base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,
+	return base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,
 		Action: path + "/rename", Button: "Rename key",
 		Text: []string{fmt.Sprintf("This renames the key on %s, with its public key and its certificates. %s", node, renameEffect(s.Slots[slot])),
 			"Programs that look for the old label or ID no longer find it."},
 		Fields: []base.Input{{Name: "label", Label: "Label", Optional: key.Label == ""}, {Name: "id", Label: "ID", Hint: "In hexadecimal.", Optional: key.ID == ""}}}
-
-	var byName []string
-	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		c := s.SigningClients[name]
-		if c.Slot == slot && !slices.Contains(c.Keys, key.Fingerprint) && (slices.Contains(c.Keys, key.Label) || slices.Contains(c.Keys, key.ID)) {
-			byName = append(byName, name)
-		}
-	}
-
-	if len(byName) > 0 {
-		d.Warning = "Clients that were granted the key by its label or ID lose it if that changes: " + words.And(byName) + ". Edit them afterwards."
-	}
-	return d
 }
 
 func renameKeyPage(c *base.Call) error {

@@ -26,13 +26,12 @@ func keyRoutes() []base.Route {
 
 		base.Get("/coverage/destroyed", fsm.MayView, base.WithList("/coverage/destroyed", destroyedPage)),
 		base.Get("/coverage/:label/:fingerprint/destroy", fsm.MayView, destroyPage),
-		base.Post("/coverage/:label/:fingerprint/destroy", fsm.MayManageKeys, base.WithObject(keyDetails, destroyKey)).
-			Confirms(base.LossKinds...),
+		base.Post("/coverage/:label/:fingerprint/destroy", fsm.MayManageKeys, base.WithObject(keyDetails, destroyKey)),
 
 		base.Get("/coverage/vanished", fsm.MayView, vanishedPage),
-		base.Post("/coverage/vanished", fsm.MayManageKeys, confirmLosses).Limit(base.MaxKeyList).Confirms(base.LossKinds...),
+		base.Post("/coverage/vanished", fsm.MayManageKeys, confirmLosses).Limit(base.MaxKeyList),
 		base.Post("/coverage/:label/:fingerprint/restore", fsm.MaySynchronize, restoreAbsentKey),
-		base.Post("/coverage/:label/:fingerprint/confirm-loss", fsm.MayManageKeys, confirmKeyLoss).Confirms(base.LossKinds...),
+		base.Post("/coverage/:label/:fingerprint/confirm-loss", fsm.MayManageKeys, confirmKeyLoss),
 		base.Post("/coverage/:label/:fingerprint/withdraw-destruction", fsm.MayManageKeys, withdrawDestruction),
 
 		base.Post("/coverage/accept", fsm.MayManageKeys, acceptKeys).Limit(base.MaxKeyList),
@@ -47,8 +46,7 @@ func keyRoutes() []base.Route {
 		base.Get("/coverage/:label/:fingerprint/conflict/:other", fsm.MayView, conflictPage).Forwardable(),
 		base.Post("/coverage/:label/:fingerprint/conflict/:other/rename", fsm.MayManageKeys, renameConflicting).Forwardable(),
 		base.Post("/coverage/:label/:fingerprint/conflict/:other/remove", fsm.MayManageKeys, removeConflicting).
-			Forwardable().
-			Confirms(base.LossKinds...),
+			Forwardable(),
 
 		base.Get("/new-key", fsm.MayManageKeys, newKeyPage),
 		base.Post("/new-key", fsm.MayManageKeys, createKey),
@@ -69,7 +67,7 @@ func keyRoutes() []base.Route {
 func syncRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/slots/:label/sync", fsm.MayView, slotSyncPage),
-		base.Post("/slots/:label/sync", fsm.MayManageSlots, setSlotSync).Confirms(base.AllKinds...),
+		base.Post("/slots/:label/sync", fsm.MayManageSlots, setSlotSync),
 		base.Get("/sync", fsm.MayView, syncPage).Forwardable(),
 		base.Get("/sync/packages", fsm.MayView, base.WithList("/sync/packages", packagesPage)).Forwardable(),
 		base.Get("/sync/packages.csv", fsm.MayView, packagesCSV).Forwardable(),

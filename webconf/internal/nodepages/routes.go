@@ -28,11 +28,12 @@ func clusterRoutes() []base.Route {
 		base.Get("/custody", fsm.MayView, base.WithList("/custody", custodyPage)),
 
 		base.Get("/cluster/remove/:node", fsm.MayView, PlainRemoval.page),
-		base.Post("/cluster/remove/:node", fsm.MayManageNodes, PlainRemoval.submit).Confirms(base.LossKinds...),
+		base.Post("/cluster/remove/:node", fsm.MayManageNodes, PlainRemoval.submit),
 		base.Get("/cluster/replace/:node", fsm.MayView, ReplacingRemoval.page),
-		base.Post("/cluster/replace/:node", fsm.MayManageNodes, ReplacingRemoval.submit).Confirms(base.LossKinds...),
+		base.Post("/cluster/replace/:node", fsm.MayManageNodes, ReplacingRemoval.submit),
 		base.Get("/cluster/stolen/:node", fsm.MayView, StolenRemoval.page),
-		base.Post("/cluster/stolen/:node", fsm.MayManageNodes, StolenRemoval.submit).Confirms(base.AllKinds...),
+		base.Post("/cluster/stolen/:node", fsm.MayManageNodes, StolenRemoval.submit).
+			Unreviewed("nothing may delay shutting out a stolen node"),
 
 		base.Get("/cluster/settings", fsm.MayView, settingsPage),
 		base.Post("/cluster/settings", fsm.MayManageNodes, saveSettings),

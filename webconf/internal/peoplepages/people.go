@@ -194,7 +194,7 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		d.Text = []string{"All sessions and API tokens of the account end on all nodes, and its approvals no longer count. The person cannot log in until the account is enabled again."}
 	case "remove":
 		d.Title, d.Button, d.Danger, d.Fields = "Remove "+p.Name, "Remove account", true, []base.Input{base.ConfirmNameInput(p.Name)}
-		d.Text = []string{"The account and its roles are deleted. Its actions stay in the audit log, where a later account with this name would look like the same person. To lock somebody out, disable the account instead."}
+		d.Text = []string{"To lock somebody out, disable the account instead."}
 	}
 	return c.Show(d.Page(f))
 }

@@ -105,7 +105,7 @@ func removePolicyPage(c *base.Call) error {
 
 	return c.Show(base.Dialog{Title: "Remove policy: " + policyTitle(p.Slot, p.Act), Nav: "/policies", Action: "/policies/remove",
 		Button: "Remove policy", Danger: true,
-		Text: []string{fmt.Sprintf("The action then needs no approval, unless another policy covers it. Removing the policy needs %s by %s.",
+		Text: []string{fmt.Sprintf("Removing the policy needs %s by %s.",
 			words.Plural(p.Needs, "approval"), who)},
 		Hidden: []base.Given{{Name: "slot", Value: p.Slot}, {Name: "act", Value: p.Act},
 			{Name: "version", Value: base.VersionText(p.Version)}}}.Page(base.NewForm("remove", nil)))

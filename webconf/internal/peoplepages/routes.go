@@ -78,7 +78,7 @@ func peopleRoutes() []base.Route {
 		base.Get("/people/:name/password", fsm.MayManageAccounts, personFormPage("password")),
 		base.Post("/people/:name/password", fsm.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
 		base.Get("/people/:name/remove", fsm.MayManageAccounts, personFormPage("remove")),
-		base.Post("/people/:name/remove", fsm.MayManageAccounts, removePerson).Confirms(base.LossKinds...),
+		base.Post("/people/:name/remove", fsm.MayManageAccounts, removePerson),
 		base.Post("/people/:name/login/tokens/revoke", fsm.MayManageAccounts, revokeOtherToken),
 
 		base.Get("/people/:name/login", fsm.MayManageAccounts, meansPage),
@@ -97,7 +97,8 @@ func approvalRoutes() []base.Route {
 		base.Get(paths.Waiting, fsm.MayView, approvalsPage),
 		base.Get("/approvals", fsm.MayView, approvalsPage),
 		base.Get("/approvals/:id", fsm.MayView, approvalPage),
-		base.Post("/approvals/:id/approve", fsm.MayApprove, approve).Confirms(base.AllKinds...),
+		base.Post("/approvals/:id/approve", fsm.MayApprove, approve).
+			Unreviewed("the page of the request shows what it gives, and the vote is bound to its hash"),
 		base.Post("/approvals/:id/reject", fsm.MayApprove, rejectApproval),
 		base.Post("/approvals/:id/withdraw", fsm.MayWithdraw, withdrawApproval),
 
@@ -110,7 +111,7 @@ func approvalRoutes() []base.Route {
 		base.Get("/new-policy", fsm.MayManagePolicies, policyPage),
 		base.Post("/policies", fsm.MayManagePolicies, setPolicy),
 		base.Get("/policies/remove", fsm.MayManagePolicies, removePolicyPage),
-		base.Post("/policies/remove", fsm.MayManagePolicies, removePolicy).Confirms(base.AllKinds...),
+		base.Post("/policies/remove", fsm.MayManagePolicies, removePolicy),
 
 		base.Get("/repeat/:id", fsm.MayView, repeatPage).Forwardable(),
 	}

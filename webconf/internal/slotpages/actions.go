@@ -1,7 +1,6 @@
 package slotpages
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -158,42 +157,6 @@ func (v SlotActionView) MinCode() int {
 		n = max(n, t.Min)
 	}
 	return n
-}
-
-// A codeChange lists the side effects of new codes on some tokens.
-type codeChange struct {
-	Apps   []string // with the nodes on which they use the slot
-	Lose   []string // applications that expect the code from Keyferry, and would not get it; they are not in Apps
-	Shared []string // for each token that several nodes see, these nodes
-}
-
-// Change returns the effects of new codes on some tokens.
-func (v slotData) Change(tokens situation.Tokens) codeChange { return v.ChangeTo("", tokens) }
-
-// ChangeTo is Change for tokens that also get another mode.
-func (v slotData) ChangeTo(mode string, tokens situation.Tokens) codeChange {
-	var c codeChange
-	for _, name := range v.Apps {
-		app := v.s.State.Apps[name]
-		on := tokens.Where(func(t situation.Token) bool { return app.On(t.Node) })
-		// entered has the tokens that are not in generated mode afterwards.
-		entered := on.Where(func(t situation.Token) bool { return cmp.Or(mode, t.Mode) != fsm.Generated })
-		// An application loses its code if Keyferry delivers codes to it, but not those that people enter.
-		if len(entered) > 0 && cmp.Or(app.Delivery.Kind, fsm.DeliverNone) != fsm.DeliverNone && !app.Delivery.Manual {
-			c.Lose = append(c.Lose, name)
-		} else if len(on) > 0 {
-			c.Apps = append(c.Apps, name+" on "+on.Nodes().String())
-		}
-	}
-
-	for _, t := range tokens {
-		group := append(slices.Clone(t.Same.Items()), t.Node)
-		slices.Sort(group)
-		if names := words.And(group); len(group) > 1 && !slices.Contains(c.Shared, names) {
-			c.Shared = append(c.Shared, names)
-		}
-	}
-	return c
 }
 
 // sameAs returns an online node that sees the same token as t in the same mode, and whose name sorts before that of t's node, or "". Several

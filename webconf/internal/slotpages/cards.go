@@ -26,8 +26,7 @@ type CardsView struct {
 	backups.CardsView
 	Code       bool // there is a recovery code
 	Custodians []custody.Card
-	Needs      []change.Task // what would have to be done after choosing other cards
-	Wrapped    bool          // backups have keys under a wrapping key
+	Wrapped    bool // backups have keys under a wrapping key
 }
 
 // OneLoss warns if no card may be lost.
@@ -39,7 +38,7 @@ func showCards(c *base.Call, f *base.Form) error {
 	s := c.Look()
 	v := situation.NewBackups(s).View
 	held := slices.DeleteFunc(custody.KnownCards(c.Member.State()), func(k custody.Card) bool { return !k.ForSlots() })
-	return c.Show(CardsPageOf(CardsView{v.Cards, v.Code != nil, held, s.BackupChange().Another, len(v.Coverage.Devices) > 0}, f))
+	return c.Show(CardsPageOf(CardsView{v.Cards, v.Code != nil, held, len(v.Coverage.Devices) > 0}, f))
 }
 
 // CardsPageOf returns the list of smart cards.
@@ -153,14 +152,18 @@ func chooseCards(c *base.Call) error {
 	if len(f.Values["card"]) == 0 {
 		f.Fail("card", "Select the cards.")
 	}
-	if f.Text("known") == "" {
+	if f.Text("known") == "" && !c.Review.Wanted { // a browser gets the review instead
 		f.Fail("known", "Confirm that you know this.")
 	}
 	if !f.OK() {
 		return showCards(c, f)
 	}
 
-	if err := c.Member.Backups.Protect(c.Request().Context(), c.Actor, need, f.Values["card"]); err != nil {
+	ctx := c.Request().Context()
+	s := c.Glance()
+	change.ShowSteps(ctx, s.BackupChange())
+	change.ShowChoice(ctx, s.State, situation.NewBackups(s).Cards, need, f.Values["card"])
+	if err := c.Member.Backups.Protect(ctx, c.Actor, need, f.Values["card"]); err != nil {
 		return c.ShowAgain(f, "need", err, showCards)
 	}
 	v := situation.NewBackups(c.Look()).Cards

@@ -47,12 +47,10 @@ type SlotFormView struct {
 	Hardware  bool   // the module has passed the test for key domains, and is not software
 
 	// Of a token that is taken over.
-	Apps  []string // that use the slot here
-	GoTo  []string // nodes to which its keys would go at once
-	Seen  int      // keys that it shows without a login; it may have more
-	Fixed bool     // only the HSM's own tools can change its code
-	Named string   // the kind of name with which its code begins; see hsm.CodeNames
-	Form  string   // what codes of this HSM look like, where that is special
+	Seen  int    // keys that it shows without a login; it may have more
+	Fixed bool   // only the HSM's own tools can change its code
+	Named string // the kind of name with which its code begins; see hsm.CodeNames
+	Form  string // what codes of this HSM look like, where that is special
 }
 
 func newSlotPage(c *base.Call) error {
@@ -140,7 +138,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	slot, there := s.State.Slots[label]
 	tokens := s.Tokens(label)
 	v := SlotFormView{Nodes: nodes, Serial: f.Text("serial"), Module: cmp.Or(f.Text("module"), back.Module),
-		Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
+		Return: back,
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
 		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
 
@@ -165,7 +163,6 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	usual := slots.UsualSync(s.State, label)
 	if taken || back.KeepsCode { // the token may have keys already, which are not copied unless the user chooses that
 		usual = fsm.ByHand
-		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
 
 	if there {
@@ -262,9 +259,6 @@ func (v SlotFormView) LostNotes() (notes []string) {
 	return append(notes, advice)
 }
 
-// WasGuarded reports whether people had the code of a lost token.
-func (v SlotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, fsm.Vacancy.Guarded) }
-
 func newSlot(c *base.Call) error {
 	f := c.ReadForm("slot", "code", "again", "present")
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Mode: f.Text("mode"), Serial: f.Text("serial"),
@@ -295,9 +289,6 @@ func newSlot(c *base.Call) error {
 	}
 
 	if err := c.Member.Slots.Create(c.Request().Context(), c.Actor, n); err != nil {
-		if f.MarkUnconfirmed(err) {
-			return showNewSlot(c, f)
-		}
 		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
 	}
 

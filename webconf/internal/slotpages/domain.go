@@ -32,21 +32,19 @@ type domainView struct {
 
 // domainSteps has the title, the explanation and the result of each ceremony.
 var domainSteps = map[string]struct{ Title, Text, done string }{
-	domains.Create: {"Create key domain", "The private keys of this slot can then go only to tokens in the domain, which join with their SO PINs. " +
-		"Keys that exist are protected from now on, and could have been copied before. " +
-		"Until you add a spare code, a lost recovery code would keep them out of new backups and tokens.",
+	domains.Create: {"Create key domain", "The private keys of this slot then stay in tokens that have joined the domain with their SO PINs. " +
+		"Keys that exist are protected from now on, and could have been copied before.",
 		"Slot %s has a key domain. Let the other tokens join it, and then create a spare code."},
-	domains.Join: {"Join key domain", "Root on this node could take all keys of the slot during the ceremony, so make sure that you trust the machine.",
+	domains.Join: {"Join key domain", "The token of this node then gets the private keys of the slot.",
 		"The token is in the key domain of slot %s."},
 	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have the keys of its current tokens.",
 		"The current recovery code opens the key domain of slot %s."},
-	domains.Replace: {"Replace key domain", "A stolen HSM cannot open what is wrapped for the new domain. The other tokens get no keys until each has joined it.",
+	domains.Replace: {"Replace key domain", "A stolen HSM cannot open what is wrapped for the new domain.",
 		"Slot %s has a new key domain. Let the other tokens join it."},
 	domains.AddSpare: {"Confirm spare code", "Type the new spare code from the paper. It counts only after this step, and replaces any earlier one.",
 		"The spare code opens the key domain of slot %s. Write its check value on the paper, too."},
 	domains.RemoveSpare: {"Remove spare code",
-		"If the recovery code or a required smart card is then lost, the private keys cannot reach a new backup or token. " +
-			"Destroy the paper, because it still works with earlier copies of the cluster's data.",
+		"The spare code then no longer relocks the domain.",
 		"The key domain of slot %s no longer has a spare code."},
 }
 
@@ -64,11 +62,6 @@ func NewDomainView(s *situation.Situation, d domains.View, step string) domainVi
 
 // Asks returns the secrets that the form asks for.
 func (v domainView) Asks() domains.Needs { return v.Needs[v.Step] }
-
-// Confirms reports whether the form needs a confirmation.
-func (v domainView) Confirms() bool {
-	return v.Step == domains.Create || v.Step == domains.Replace || v.Step == domains.RemoveSpare
-}
 
 // Offers reports whether the page offers a step. The step must be possible, and no other form may be shown. Beside the form for joining, steps
 // that do not change the token are still offered.
@@ -140,8 +133,6 @@ func holdCeremony(c *base.Call) error {
 
 	v, err := c.Member.Domains.Run(c.Request().Context(), c.Actor, label, q)
 	switch {
-	case f.MarkUnconfirmed(err):
-		return showDomain(c, f)
 	case err != nil:
 		return c.ShowAgain(f, CeremonyField(err), err, showDomain)
 	case v.Cards != nil:

@@ -4,7 +4,6 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
@@ -22,7 +21,8 @@ func slotRoutes() []base.Route {
 		base.Post("/new-slot", fsm.MayManageSlots, newSlot).
 			Selectable("Create slot", "for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys"),
 		base.Get("/add-slots", fsm.MayManageSlots, addSlotsPage).Forwardable(),
-		base.Post("/add-slots", fsm.MayManageSlots, addSlots).Forwardable().Confirms(base.AllKinds...),
+		base.Post("/add-slots", fsm.MayManageSlots, addSlots).Forwardable().
+			Unreviewed("it creates several empty tokens, each in the mode that its slot has on the other nodes"),
 		base.Get("/slots/:label", fsm.MayView, slotPage),
 		base.Get("/slots/:label/token", fsm.MayView, slotTokenPage).Forwardable(),
 
@@ -32,10 +32,9 @@ func slotRoutes() []base.Route {
 		base.Get("/slots/:label/remove", fsm.MayManageSlots, slotActionPage("remove")).Forwardable(),
 		base.Post("/slots/:label/remove", fsm.MayManageSlots, removeSlot).
 			Selectable("Remove slot").
-			AskFirst(askBeforeRemoval).
-			Confirms(base.LossKinds...),
+			AskFirst(askBeforeRemoval),
 		base.Get("/slots/:label/forget", fsm.MayManageCodes, forgetPage).Forwardable(),
-		base.Post("/slots/:label/forget", fsm.MayManageCodes, forgetSlot).Forwardable().Confirms(base.LossKinds...),
+		base.Post("/slots/:label/forget", fsm.MayManageCodes, forgetSlot).Forwardable(),
 
 		base.Post("/slots/:label/admit", fsm.MayManageCodes, admitSlot).Forwardable(),
 		base.Get("/slots/:label/level", fsm.MayManageCodes, slotActionPage("level")),
@@ -43,7 +42,7 @@ func slotRoutes() []base.Route {
 		base.Get("/slots/:label/uses", fsm.MayManageCodes, slotActionPage("uses")),
 		base.Post("/slots/:label/uses", fsm.MayManageCodes, setUses).Forwardable(),
 		base.Get("/slots/:label/isolation", fsm.MayManageCodes, isolationPage),
-		base.Post("/slots/:label/isolation", fsm.MayManageCodes, setIsolation).Confirms(review.Programs),
+		base.Post("/slots/:label/isolation", fsm.MayManageCodes, setIsolation),
 	}
 }
 
@@ -64,8 +63,8 @@ func codeRoutes() []base.Route {
 		base.Post("/slots/:label/wrapping-key", fsm.MayManageCodes, setWrappingKey).Forwardable(),
 
 		base.Get("/slots/:label/domain", fsm.MayView, domainPage).Forwardable(),
-		base.Post("/slots/:label/domain", fsm.MayManageSlots, holdCeremony).Forwardable().Confirms(review.Access),
-		base.Post("/slots/:label/domain/spare", fsm.MayManageSlots, newSpareCode).Confirms(review.Access),
+		base.Post("/slots/:label/domain", fsm.MayManageSlots, holdCeremony).Forwardable(),
+		base.Post("/slots/:label/domain/spare", fsm.MayManageSlots, newSpareCode).Prepares(),
 		base.Get("/slots/:label/domain/cards/:id", fsm.MayManageSlots, domainCardsPage).Forwardable(),
 		base.Post("/slots/:label/domain/cards/:id", fsm.MayManageSlots, submitDomainCard).Forwardable(),
 
@@ -90,7 +89,7 @@ func codeRoutes() []base.Route {
 func cardRoutes() []base.Route {
 	return []base.Route{
 		base.Get(base.CardsPath, fsm.MayView, cardsPage),
-		base.Post(base.CardsPath, fsm.MayManageBackups, chooseCards).Confirms(review.Access, review.Final),
+		base.Post(base.CardsPath, fsm.MayManageBackups, chooseCards),
 		base.Post(base.CardsPath+"/request", fsm.MayManageBackups, requestCard),
 		base.Get(base.CardsPath+"/requests/:id", fsm.MayManageBackups, backupCardPage),
 		base.Post(base.CardsPath+"/requests/:id", fsm.MayManageBackups, addCard),
@@ -99,7 +98,8 @@ func cardRoutes() []base.Route {
 
 		base.Post("/activate/card", fsm.MayActivate, activateWithCard),
 		base.Get(cardprompt.RequestsPath+":id", fsm.MayView, cardRequestPage),
-		base.Post(cardprompt.RequestsPath+":id", fsm.MayView, answerCardRequest).Limit(base.MaxKeyList).Confirms(base.AllKinds...),
+		base.Post(cardprompt.RequestsPath+":id", fsm.MayView, answerCardRequest).Limit(base.MaxKeyList).
+			Unreviewed("a card answers only once, and the action that asks it has been reviewed"),
 
 		base.Get(base.PINPath, fsm.MayView, pinPage),
 		base.Post(base.PINPath, fsm.MayView, changeCardPIN),
@@ -109,10 +109,10 @@ func cardRoutes() []base.Route {
 		base.Get("/cards/:card/hand-over", fsm.MayManageCodes, cardDialogPage("hand-over")),
 		base.Post("/cards/:card/hand-over", fsm.MayManageCodes, base.WithObject(findCard, requestHandOver)),
 		base.Get("/cards/:card/spare", fsm.MayManageBackups, cardDialogPage("spare")),
-		base.Post("/cards/:card/spare", fsm.MayManageBackups, requestSpare(spareOf)).Confirms(review.Access),
+		base.Post("/cards/:card/spare", fsm.MayManageBackups, requestSpare(spareOf)),
 		base.Get("/cards/:card/file", fsm.MayManageBackups, downloadSpareFile),
 		base.Get("/cards/:card/replace", fsm.MayManageBackups, cardDialogPage("replace")),
-		base.Post("/cards/:card/replace", fsm.MayManageBackups, requestSpare(insteadOf)).Confirms(review.Access),
+		base.Post("/cards/:card/replace", fsm.MayManageBackups, requestSpare(insteadOf)),
 	}
 }
 

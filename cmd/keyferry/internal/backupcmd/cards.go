@@ -1,15 +1,11 @@
 package backupcmd
 
 import (
-	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -97,17 +93,7 @@ choose other cards later, for example when one is lost. Several cards of one per
 				return fmt.Errorf("%s cannot be needed, because only %d is named: name more cards, or choose a lower --need", base.Count(need, "card"), len(args))
 			}
 
-			beforeChange(c.Context(), a)
-			if err := warnOfOneLoss(c.Context(), a, need, args); err != nil {
-				return err
-			}
-
-			question := fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. "+
-				"This cannot be undone. Continue?", need, base.Count(len(args), "card"))
-			if err := a.Confirm(yes, question); err != nil {
-				return err
-			}
-
+			a.RequireAnswer(yes)
 			cards, err := api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args})
 			if err := showCards(a, cards, err); err != nil {
 				return err
@@ -120,19 +106,6 @@ choose other cards later, for example when one is lost. Several cards of one per
 	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
-}
-
-// warnOfOneLoss warns if none of the named cards may be lost.
-func warnOfOneLoss(ctx context.Context, a *base.App, need int, names []string) error {
-	v, err := api.GetBackupStatus.Call(ctx, a.Client(), api.None{})
-	for i, k := range v.Cards.Cards {
-		v.Cards.Cards[i].Used = slices.ContainsFunc(names, func(name string) bool {
-			return name == k.Holder || strings.EqualFold(strings.ReplaceAll(name, " ", ""), strings.ReplaceAll(k.Check, " ", ""))
-		})
-	}
-	v.Cards.Need = need
-	a.Note(change.OneLoss(v.Cards))
-	return err
 }
 
 func cardsHolder(a *base.App) *cobra.Command {

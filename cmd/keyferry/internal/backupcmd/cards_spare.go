@@ -38,7 +38,6 @@ the backups in this node's destinations. For others, name one of their backups w
 				return err
 			}
 
-			beforeChange(c.Context(), a)
 			answer, err := slotcmd.GetCardAnswer(a, q, r)
 			if err != nil {
 				return err

@@ -107,17 +107,6 @@ func noteRows(a *base.App) func(cells ...any) {
 	return func(cells ...any) { fmt.Fprintln(a.Err, cells...) }
 }
 
-// beforeChange tells a person at a terminal what a change will need. It prints nothing for scripts, which expect the new code in the first
-// line.
-func beforeChange(ctx context.Context, a *base.App) {
-	if !a.IsTerminal() {
-		return
-	}
-	if p, err := api.GetBackupChange.Call(ctx, a.Client(), api.None{}); err == nil { // an older daemon has no plan
-		taskRows("After this change:", p.Another, noteRows(a))
-	}
-}
-
 // afterChange continues a change at a terminal. It reads nothing from a script, and returns no error, because the change has been made.
 func afterChange(ctx context.Context, a *base.App) {
 	p, err := api.GetBackupChange.Call(ctx, a.Client(), api.None{})

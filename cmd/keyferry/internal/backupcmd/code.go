@@ -32,9 +32,6 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 			if err := cl.Check(api.ConfirmRecoveryCode.Operation); err != nil {
 				return err
 			}
-			if replace {
-				beforeChange(c.Context(), a)
-			}
 
 			if !again {
 				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})

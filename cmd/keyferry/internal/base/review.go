@@ -2,6 +2,7 @@ package base
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,9 +25,10 @@ type ReviewState struct {
 	Ask    bool // the next call that changes something shows its consequences, and asks
 	DryRun bool // --dry-run was given
 
-	confirmed bool     // the user has confirmed what is lost, by typing its name
-	question  string   // the command's own question, which App.Agree leaves to be asked with the review
-	nodes     []string // the nodes that --node selects
+	required bool     // the next such call runs only after an answer, or with --yes; see RequireAnswer
+	question string   // the command's own question, which App.Agree leaves to be asked with the review
+	seen     string   // the digest and the loss of the last review that the user has confirmed
+	nodes    []string // the nodes that --node selects
 
 	stopped error          // why the command must not go on: the user has declined, or the dry run is over
 	result  *review.Review // the review that --dry-run prints
@@ -51,7 +53,7 @@ func (a *App) AddReview(c *cobra.Command) {
 			_ = yes.Set("true")
 		}
 
-		a.Review = ReviewState{Ask: yes.String() != "true" && a.IsWatched(), DryRun: dryRun, confirmed: c.Flags().Changed("confirm")}
+		a.Review = ReviewState{Ask: yes.String() != "true" && a.IsWatched(), DryRun: dryRun}
 		err := run(c, args)
 		r := a.Review.result
 		if r == nil {
@@ -63,79 +65,139 @@ func (a *App) AddReview(c *cobra.Command) {
 			return nil
 		}
 
-		printReview(a.Out, *r)
-		if !r.Asks() {
-			fmt.Fprintln(a.Out, "Nobody would gain access, no known program would stop, and no key would lose a copy.")
-		} else if r.Loss != "" {
-			fmt.Fprintf(a.Out, "Without a terminal, this needs --accept-loss %s.\n", Printable(r.Loss))
-		}
-		return a.Say(nil, "Nothing was changed.")
+		return a.printDryRun(c, *r)
 	}
+}
+
+// printDryRun prints the review for --dry-run, with the flags that a script needs to accept it.
+func (a *App) printDryRun(c *cobra.Command, r review.Review) error {
+	printReview(a.Out, r)
+	if !r.Asks() {
+		fmt.Fprintln(a.Out, "Nobody would gain access, no known program would stop, and no key would lose a copy.")
+	}
+
+	var flags []string
+	for _, field := range r.Confirm {
+		if name := flagFor(c, field); name != "" {
+			flags = append(flags, "--"+name)
+		}
+	}
+	if r.Loss != "" {
+		flags = append(flags, "--accept-loss "+Printable(r.Loss))
+	}
+	if len(flags) > 0 {
+		fmt.Fprintf(a.Out, "Without a terminal, this needs %s.\n", text.And(flags))
+	}
+
+	return a.Say(nil, "Nothing was changed.")
+}
+
+// flagFor returns the name of the flag that sets a confirmation field of a request, or "".
+func flagFor(c *cobra.Command, field string) string {
+	switch name := strings.ReplaceAll(field, "_", "-"); {
+	case c.Flag(name) != nil:
+		return name
+	case field == "confirm":
+		return "yes"
+	}
+	return ""
+}
+
+// RequireAnswer is for a command that a script may run only with --yes. Without it, the next call that changes something asks even if the
+// output is no terminal. If nobody can be asked, the refusal has the consequences.
+func (a *App) RequireAnswer(yes bool) {
+	if !yes {
+		a.Review.Ask = true
+		a.Review.required = true
+	}
+}
+
+// Consequences returns the review of a call as a paragraph, for a command that refuses to make the call. It returns "" if there is none.
+func Consequences[Q, A any](ctx context.Context, a *App, op api.Op[Q, A], q Q) string {
+	var r review.Review
+	client := a.Node.Reviewing(func(_ *api.Operation, dryRun api.DryRun, _ bool) (api.Consent, error) {
+		r, _ = dryRun(nil) // the command has a refusal of its own
+		return api.Consent{}, errDryRun
+	})
+
+	_, _ = op.Call(ctx, client, q)
+	return Printable(r.Paragraph())
 }
 
 // lastingRefusals are the errors of a dry run after which the real call is still made, so that the node records its refusal in the audit log.
 // NotFound also comes from an older node that has no dry runs, which then carries out the real call.
 var lastingRefusals = []api.Code{api.Denied, api.NotFound, api.Conflict, api.Invalid}
 
-// reviewCall is the api.Reviewer of all commands. It returns the ID of the loss that the real call accepts, or an error that prevents the
-// call.
-func (a *App) reviewCall(o *api.Operation, dryRun func(alsoOn []string) (review.Review, error)) (loss string, err error) {
+// noDigest stands for the digest of a review whose dry run was refused. If the real call is not, and has consequences, they are shown.
+const noDigest = "none"
+
+// reviewCall is the api.Reviewer of all commands. It returns what the user has agreed to, or an error that prevents the call.
+func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api.Consent, error) {
 	v := &a.Review
 	switch {
 	case o.Method == http.MethodGet:
-		return "", nil
+		return api.Consent{}, nil
 	case v.stopped != nil:
-		return "", v.stopped
-	case v.DryRun && !o.DryRun:
-		return "", errors.New("nothing was changed: with these arguments, the command has no dry run")
-	case !v.DryRun && !v.Ask:
-		return "", nil
+		return api.Consent{}, v.stopped
+	case v.DryRun && !o.IsRisky():
+		return api.Consent{}, errors.New("nothing was changed: with these arguments, the command has no dry run")
+	case !v.DryRun && !v.Ask && !changed:
+		return api.Consent{}, nil
 	}
 
 	var r review.Review
-	if o.DryRun {
+	var err error
+	if o.IsRisky() {
 		r, err = dryRun(v.nodes)
 	}
 
 	switch {
-	case err != nil && (v.DryRun || !slices.Contains(lastingRefusals, api.CodeOf(err))):
-		return "", err
+	case err != nil && (v.DryRun || changed || !slices.Contains(lastingRefusals, api.CodeOf(err))):
+		return api.Consent{}, err
+	case err != nil && v.required && !a.IsTerminal() && err.Error() != api.NoOperation: // --yes would not help
+		return api.Consent{}, err
 	case v.DryRun:
 		v.result = &r
 		v.stopped = errDryRun
-	// Ask if the command has a question of its own, or if the review needs a confirmation. --confirm covers only the consequences for keys and
-	// those that are final: any other kind is still asked about.
-	case v.question != "", r.Asks(review.Keys, review.Final), r.Asks() && !v.confirmed:
-		r, v.stopped = a.confirmReview(r, dryRun)
+	case v.required, v.question != "", r.Asks() && (changed || r.Digest+r.Loss != v.seen):
+		v.stopped = a.confirmReview(r, changed)
 	}
 
 	// With --node, the first review of an actual change covers all nodes, so later calls do not ask again.
 	v.Ask = r.Action == "" || len(v.nodes) == 0
-	return r.Loss, v.stopped
+	return api.Consent{Digest: cmp.Or(r.Digest, noDigest), Loss: r.Loss, AlsoOn: v.nodes}, v.stopped
 }
 
-// confirmReview asks until the consequences are the same after the answer as before it, and returns those.
-func (a *App) confirmReview(r review.Review, dryRun func([]string) (review.Review, error)) (review.Review, error) {
+// confirmReview shows a review, and asks.
+func (a *App) confirmReview(r review.Review, changed bool) error {
 	v := &a.Review
-	question := "Continue?"
-	if len(v.nodes) > 1 {
-		question = "Continue on " + text.And(v.nodes) + "?"
+	question := v.question
+	v.question = ""
+	v.required = false
+	v.seen = r.Digest + r.Loss
+	if !a.IsTerminal() {
+		flags := "--yes"
+		if r.Loss != "" {
+			flags += " --accept-loss " + Printable(r.Loss)
+		}
+		return a.askToGoOn(cmp.Or(Printable(r.Paragraph()), question, "This needs a confirmation."), flags)
 	}
 
-	question = cmp.Or(v.question, question)
-	v.question = ""
-	for lead := ""; ; lead = "The consequences have changed.\n\n" {
-		var prompt strings.Builder
-		printReview(&prompt, r)
-		if err := a.askToGoOn(lead+prompt.String()+question, "--yes"); err != nil || r.Action == "" {
-			return r, err
-		}
-		current, err := dryRun(v.nodes)
-		if err != nil || !current.Asks() || current.Digest == r.Digest {
-			return r, err
-		}
-		r = current
+	var prompt strings.Builder
+	if changed {
+		prompt.WriteString("The consequences have changed.\n\n")
 	}
+	printReview(&prompt, r)
+
+	switch {
+	case question != "":
+		prompt.WriteString(question)
+	case len(v.nodes) > 1:
+		prompt.WriteString("Continue on " + text.And(v.nodes) + "?")
+	default:
+		prompt.WriteString("Continue?")
+	}
+	return a.askToGoOn(prompt.String(), "--yes")
 }
 
 func printReview(to io.Writer, r review.Review) {

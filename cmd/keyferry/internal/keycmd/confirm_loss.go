@@ -8,7 +8,6 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
 
@@ -35,21 +34,18 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				return base.UsageError("nothing was confirmed: give the reason with --reason")
 			}
 
-			names := keys
 			what := "key"
 			if certificate {
 				what = "certificate"
 			}
 
 			if all {
-				if keys, names, err = vanishedIn(c.Context(), a, slot); err != nil {
+				if keys, err = vanishedIn(c.Context(), a, slot); err != nil {
 					return err
 				}
 			}
 
-			if err := a.Confirm(yes || certificate, "The last backups of "+base.Printable(text.Some(names, 10))+" may then be deleted. Confirm the loss?"); err != nil {
-				return err
-			}
+			a.RequireAnswer(yes || certificate)
 
 			var confirmed []fsm.Vanished
 			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {

@@ -1,7 +1,6 @@
 package keycmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,17 +31,21 @@ The command waits up to 30 seconds for the nodes that are online and have the sl
 them still has the key then, the exit status is 1, and that node goes on trying.
 
 Only a backup or escrow can bring the key back, and its backups may be deleted automatically from
-then on. Without --confirm, the command says which of them has the key, and destroys nothing.`,
+then on. Without --confirm, the command shows the consequences, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			key := lookupKey(c.Context(), a, base.KeyRef(args))
-			means := destructionWarning(key)
-			if a.Review.DryRun {
-				label = cmp.Or(label, key.Key.Label)
-			} else if !c.Flags().Changed("confirm") {
-				return fmt.Errorf("nothing was destroyed.%s To destroy the key, repeat its label with --confirm", means)
+			q := api.DestroyKeyRequest{KeyRef: base.KeyRef(args), Label: label, Reason: reason}
+			named := c.Flags().Changed("confirm")
+			if !named {
+				q.Label = key.Key.Label
 			}
-			d, err := api.DestroyKey.Call(c.Context(), a.Client(), api.DestroyKeyRequest{KeyRef: base.KeyRef(args), Label: label, Reason: reason})
+			if !named && !a.Review.DryRun {
+				means := strings.TrimSpace("nothing was destroyed. " + base.Consequences(c.Context(), a, api.DestroyKey, q))
+				return fmt.Errorf("%s To destroy the key, repeat its label with --confirm", means)
+			}
+
+			d, err := api.DestroyKey.Call(c.Context(), a.Client(), q)
 			if err != nil {
 				return err
 			}
@@ -55,7 +58,7 @@ then on. Without --confirm, the command says which of them has the key, and dest
 				return fmt.Errorf(`the order to destroy the key was given, but its result is not known: %w. See "keyferry keys destroyed"`, err)
 			}
 			a.Result = p.order
-			fmt.Fprintln(a.Out, base.Printable(p.words())+means)
+			fmt.Fprintln(a.Out, base.Printable(p.words()+wayBack(key)))
 			if len(p.busy)+len(p.failed) > 0 {
 				return errors.New(`the key is not destroyed on all online nodes yet. They go on trying: "keyferry keys destroyed" shows the progress`)
 			}

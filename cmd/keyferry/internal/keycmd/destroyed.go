@@ -51,9 +51,8 @@ The audit log is not changed. This is needed only if an alert says that the list
 			if err != nil {
 				return base.UsageError("nothing was forgotten: --before needs a date such as 2026-01-01, not %q", before)
 			}
-			if err := a.Confirm(yes, "Keys that were destroyed before "+before+" can then come back. Forget their orders?"); err != nil {
-				return err
-			}
+
+			a.RequireAnswer(yes)
 			done, err := api.ForgetDestroyedKeys.Call(c.Context(), a.Client(), api.ForgetDestroyedKeysRequest{Before: day})
 			if err == nil {
 				a.Result = done

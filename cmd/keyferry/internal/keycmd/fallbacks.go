@@ -12,28 +12,18 @@ import (
 
 // Commands that remove a key tell the user how to restore it. They look that up first, because the cluster forgets a removed key.
 
-// Commands that remove keys report how to restore them. They look that up first, because the cluster forgets a removed key. A failed
-// lookup leaves the answer empty, since the action itself reports the error.
-
 // lookupKey returns the details of a key. After an error they are empty, because the action that follows reports the error itself.
 func lookupKey(ctx context.Context, a *base.App, key api.KeyRef) api.GetKeyResponse {
 	d, _ := api.GetKey.Call(ctx, a.Client(), key)
 	return d
 }
 
-// destructionWarning returns the sentences about the effects of destroying a key, each preceded by a space.
-func destructionWarning(d api.GetKeyResponse) (text string) {
+// wayBack returns a sentence, after a space, on where a destroyed key can be restored from.
+func wayBack(d api.GetKeyResponse) string {
 	if d.BackedUp.Status == "" {
 		return ""
 	}
-	text = " The key " + d.BackedUp.Words() + "."
-	if d.BackedUp.Backup.File != "" {
-		text += " Backups of a destroyed key may be deleted automatically: to keep this way back, copy that file."
-	}
-	if len(d.Clients) > 0 {
-		text += " Clients that lose the key: " + strings.Join(d.Clients, ", ") + "."
-	}
-	return base.Printable(text)
+	return " The key " + d.BackedUp.Words() + "."
 }
 
 func backupRows(k catalog.Key, row func(...any)) {

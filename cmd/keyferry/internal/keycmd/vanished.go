@@ -1,7 +1,6 @@
 package keycmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -28,17 +27,16 @@ back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-
 	}
 }
 
-// vanishedIn returns the fingerprints and names of the keys that have vanished from a slot.
-func vanishedIn(ctx context.Context, a *base.App, slot string) (fingerprints, names []string, err error) {
+// vanishedIn returns the fingerprints of the keys that have vanished from a slot.
+func vanishedIn(ctx context.Context, a *base.App, slot string) (fingerprints []string, err error) {
 	list, err := api.ListVanishedKeys.Call(ctx, a.Client(), api.Page{})
 	for _, v := range list {
 		if v.Slot == slot {
 			fingerprints = append(fingerprints, v.Key.Fingerprint)
-			names = append(names, cmp.Or(v.Key.Label, v.Key.ID))
 		}
 	}
-	if err == nil && len(names) == 0 {
+	if err == nil && len(fingerprints) == 0 {
 		err = fmt.Errorf("no key has vanished from slot %q", slot)
 	}
-	return fingerprints, names, err
+	return fingerprints, err
 }

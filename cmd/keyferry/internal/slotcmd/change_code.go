@@ -1,10 +1,6 @@
 package slotcmd
 
 import (
-	"context"
-	"fmt"
-	"strings"
-
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
@@ -18,9 +14,6 @@ func slotChangeCode(a *base.App) *cobra.Command {
 those that use the slot. The current code is tried once.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := warnSharers(c.Context(), a, args[0]); err != nil {
-				return err
-			}
 			old, err := a.Secrets("Current authentication code")
 			if err != nil {
 				return err
@@ -33,17 +26,4 @@ those that use the slot. The current code is tried once.`,
 			return showSlot(a, view, err)
 		},
 	}
-}
-
-// warnSharers says before a code is changed which other nodes have to be given the new one.
-func warnSharers(ctx context.Context, a *base.App, label string) error {
-	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
-	for _, v := range list.Here {
-		if v.Label == label && len(v.Same.Items()) > 0 {
-			fmt.Fprintf(a.Err, "%s. The change closes the slot there, too. Activate it with the new authentication code: "+
-				"\"keyferry slots activate %s --node %s\"\n",
-				base.SameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))
-		}
-	}
-	return err
 }

@@ -89,9 +89,6 @@ func askForMode(ctx context.Context, a *base.App, q *api.SetModeRequest, present
 		q.Old, err = promptCurrentCode(ctx, a, "Current authentication code", label)
 		return err
 	}
-	if err := warnSharers(ctx, a, label); err != nil {
-		return err
-	}
 	refused, err := isRefused(ctx, a, label)
 	if err != nil {
 		return err
