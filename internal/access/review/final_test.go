@@ -8,7 +8,7 @@ import (
 
 func TestDestructionIsFinal(t *testing.T) {
 	r := dryRun(t, healthy(2), destroy(firstKey))
-	checkSays(t, r, Final, "The key is destroyed", "Only a backup or escrow can bring it back")
+	checkSays(t, r, Final, "Key key-0001", "destroyed on every node")
 	checkSays(t, r, Keys, "Slot Slot01", "Loses the copies of 1 key (key-0001) on node1, node2.")
 }
 

@@ -63,7 +63,7 @@ func TestKeysThatLoseTheirBackups(t *testing.T) {
 	oneLess := changed(s, func(s *fsm.State) { s.Backup.Keys = statetest.Without(s.Backup.Keys, "node2 "+slot) })
 
 	checkSays(t, compare(s, newCode), Keys, "Backups of slot Slot01", "no longer count for 2 keys")
-	checkSays(t, compare(s, newCode), Next, "Keep the previous recovery code", "Earlier backups open only with it")
+	checkSays(t, compare(s, newCode), Keys, "Earlier backups", "only with the previous recovery code")
 	checkSays(t, compare(s, oneLess), Keys, "Backups of slot Slot01", "")
 }
 
