@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/backups/spares"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node/acts"
@@ -17,9 +18,28 @@ import (
 // next. Its admin token stays, and so do the codes of its slots: without them the keys in generated slots would be out of
 // everybody's reach.
 func (m *Member) Leave() error {
+	return m.LeaveAs(context.Background(), fsm.Actor{Kind: fsm.ByConsole, Name: "root"})
+}
+
+// LeaveAs is Leave for a request. If a key would have no copy and no backup without this node's history, ctx must have the ID of that loss.
+func (m *Member) LeaveAs(ctx context.Context, actor fsm.Actor) error {
 	if m.Removed().IsZero() {
 		return acts.Refuse("node %s is a member of cluster %q: remove it on another node first", m.Name(), m.State().Cluster.Name)
 	}
+
+	// The node cannot tell where a history has forked. So all its copies in escrow count as given up, unless there is proof that none has.
+	s := m.State()
+	leave := s.GivingUp(fsm.ActLeave, m.Name(), time.Time{})
+	if len(s.Escrow.Keys) > 0 && m.standing.sharesHistory(ctx, s) {
+		leave.Keys = fsm.List[fsm.ActKey]{}
+	}
+	if err := s.ReviewAsFormer(ctx, leave, actor, m.Name()); err != nil {
+		return err
+	}
+	if _, err := s.CheckLoss(ctx, leave, actor, m.Name()); err != nil {
+		return err
+	}
+
 	if err := m.Slots.Pack(context.Background(), time.Time{}); err != nil {
 		return err
 	}
@@ -52,7 +72,7 @@ func (n *Node) startOver(rec *identityRecord) error {
 			return fmt.Errorf("setting the data of the cluster aside: %w", err)
 		}
 	}
-	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir), n.outbound.Forget()); err != nil {
+	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir), n.outbound.Forget(), spares.Forget(n.cfg.Dir)); err != nil {
 		return fmt.Errorf("forgetting the cluster: %w", err)
 	}
 	for _, bucket := range [][]byte{store.Trail, store.SyslogCursor} { // of another trail

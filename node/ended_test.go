@@ -55,7 +55,7 @@ func TestIdentityEnded(t *testing.T) {
 		t.Errorf("it is not told what to do: %v", err)
 	}
 
-	if err := a.Remove(t.Context(), console, "node2", false); err != nil {
+	if err := removeLosing(t, a, "node2", false); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !b.Removed().IsZero() })

@@ -20,8 +20,6 @@ import (
 // The only node of a cluster without keys can leave it, which ends the cluster. The node stores that decision, and its next start sets
 // the cluster's data aside. No token is deleted, and the next cluster uses the same admin token.
 
-const leaveAct = "cluster.leave" // in the audit log
-
 // CheckDissolve returns why this node cannot end its cluster by leaving it, or nil. It lists the tokens, and changes nothing.
 func (m *Member) CheckDissolve(ctx context.Context) error {
 	if !m.CatchUp(ctx) {
@@ -82,7 +80,8 @@ func (m *Member) Dissolve(ctx context.Context, actor fsm.Actor) error {
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: leaveAct, Object: "node/" + m.Name(), Detail: "the only node of a cluster without keys"}
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: fsm.ActLeave, Object: "node/" + m.Name(),
+		Detail: "the only node of a cluster without keys"}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		var emptied []string
 		for _, slot := range m.Slots.Here() {

@@ -29,12 +29,19 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 
 // Remove removes another node from the cluster, with its vote, its seats and the trust in it. It gets no more packages or
 // updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
-// whose code custodians share is refused unless giveUp confirms that their keys are lost.
+// whose code custodians share is refused unless giveUp confirms that their keys are lost. If a key would have no copy and no backup, ctx
+// must have the ID of that loss.
 func (m *Member) Remove(ctx context.Context, actor fsm.Actor, node string, giveUp bool) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
-	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, GiveUp: giveUp}, actor)
+
+	remove := &fsm.RemoveNode{Node: node, GiveUp: giveUp}
+	ctx, err := m.State().CheckLossForOlder(ctx, remove, actor, m.Name())
+	if err != nil {
+		return err
+	}
+	return m.host.Apply(ctx, remove, actor)
 }
 
 // Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
@@ -67,7 +74,8 @@ func (m *Member) Theft(name string) (coverage.Theft, error) {
 func (m *Member) Thefts() []coverage.Theft { return coverage.Thefts(m.State()) }
 
 // DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and packages in transit
-// to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts.
+// to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts. It may also be a node that a
+// forced recovery has left behind.
 func (m *Member) DeclareStolen(ctx context.Context, actor fsm.Actor, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)

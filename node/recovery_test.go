@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -181,7 +182,11 @@ func replaceDead(t *testing.T, one, dead *Member) {
 		t.Errorf("a node that answers is replaced: %v", err)
 	}
 	dead.node.Close()
-	inv, err := one.Replace(t.Context(), console, dead.Name(), false, time.Hour)
+	var inv Invitation
+	err := losing(t.Context(), func(ctx context.Context) (err error) {
+		inv, err = one.Replace(ctx, console, dead.Name(), false, time.Hour)
+		return err
+	})
 	if _, there := one.State().Nodes[dead.Name()]; err != nil || there || inv.Node != dead.Name() || inv.Code == "" {
 		t.Errorf("the invitation for its successor: %+v, %v", inv, err)
 	}

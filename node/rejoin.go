@@ -58,6 +58,10 @@ func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) 
 		return Rejoined{}, acts.Refuse("nothing was done: the other side has already given up its data for that of %s. Restart its daemons", m.Name())
 	}
 
+	if err := m.State().Review(ctx, m.State().GivingUp(fsm.ActRejoin, m.Name(), split.Since), actor); err != nil {
+		return Rejoined{}, err
+	}
+
 	loss, err := m.State().CheckRejoin(ctx, actor, split.Since)
 	if err != nil {
 		return Rejoined{}, err
@@ -73,7 +77,7 @@ func (m *Member) Rejoin(ctx context.Context, actor fsm.Actor) (Rejoined, error) 
 	}
 
 	last := m.replica.Position()
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "cluster.rejoin", Object: "node/" + m.Name(),
+	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: fsm.ActRejoin, Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
 	if loss != "" {
 		act.Detail = "accepted loss: " + loss + "; " + act.Detail

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +40,7 @@ type standingAnswer struct {
 	Member bool        `json:"member"`
 	Index  uint64      `json:"index"` // of the state that says so
 	Left   *LeftBehind `json:"left,omitempty"`
+	Knows  bool        `json:"knows,omitempty"` // its audit log has the last entry of the node that asks
 }
 
 // LeftBehind records that another node was forced to continue without this one.
@@ -60,6 +62,10 @@ func (st *standing) serve(w http.ResponseWriter, r *http.Request) {
 	a := standingAnswer{Member: ok && n.Admits(r.FormValue("key")), Index: s.Index}
 	if f, left := s.LeftBehind(r.FormValue("key")); left {
 		a.Left = &LeftBehind{f.Node, f.Time, f.By}
+	}
+	if seq, err := strconv.ParseUint(r.FormValue("seq"), 10, 64); err == nil {
+		e, has := s.EntryAt(seq)
+		a.Knows = has && e.Hash == r.FormValue("hash")
 	}
 	acts.Respond(w, http.StatusOK, a)
 }
@@ -134,7 +140,7 @@ func (st *standing) check(ctx context.Context) {
 		if name == st.m.Name() || majority && !st.m.Peers.Seen(name).Apart {
 			continue
 		}
-		a, err := st.ask(ctx, name)
+		a, err := st.ask(ctx, name, s)
 		later := a.Index > s.Index || a.Index == s.Index && !here
 		switch {
 		case err != nil:
@@ -178,13 +184,32 @@ func (st *standing) defy(l *LeftBehind) {
 	}
 }
 
-func (st *standing) ask(ctx context.Context, name string) (standingAnswer, error) {
+// sharesHistory reports whether the cluster that has removed this node is proved to have all changes in s, the node's own state.
+func (st *standing) sharesHistory(ctx context.Context, s *fsm.State) bool {
+	if _, here := s.Nodes[st.m.Name()]; !here { // its last change was its own removal
+		return true
+	}
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(s.Nodes)), func(name string) bool {
+		if name == st.m.Name() {
+			return false
+		}
+		a, err := st.ask(ctx, name, s)
+		return err == nil && !a.Member && a.Knows
+	})
+}
+
+// ask asks another node about this one, whose state is s.
+func (st *standing) ask(ctx context.Context, name string, s *fsm.State) (standingAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, standingTime)
 	defer cancel()
 	st.m.Identity.mu.Lock()
 	key := fsm.KeyHash(st.m.Identity.pic)
 	st.m.Identity.mu.Unlock()
 	q := url.Values{"node": {st.m.Name()}, "key": {key}}
+	if n := len(s.Audit); n > 0 {
+		q.Set("seq", strconv.FormatUint(s.Audit[n-1].Seq, 10))
+		q.Set("hash", s.Audit[n-1].Hash)
+	}
 	var a standingAnswer
 	err := askPeer(ctx, st.m.link.Stranger(), name, standingPath+"?"+q.Encode(), func(r io.Reader) error {
 		return json.NewDecoder(io.LimitReader(r, maxStanding)).Decode(&a)

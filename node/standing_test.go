@@ -122,7 +122,7 @@ func strangers(t *testing.T, one, two *Member) {
 			t.Errorf("%s, %s: %d %s", c.node, c.key, w.Code, got)
 		}
 	}
-	if a, err := two.standing.ask(t.Context(), "node1"); err != nil || !a.Member || a.Index == 0 {
+	if a, err := two.standing.ask(t.Context(), "node1", two.State()); err != nil || !a.Member || a.Index == 0 {
 		t.Errorf("%+v, %v", a, err)
 	}
 }

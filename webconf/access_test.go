@@ -70,7 +70,7 @@ func TestWhoCanUse(t *testing.T) {
 	carl.follow(carl.post(request+"/withdraw")).wants(t, http.StatusOK, "2 given")
 
 	// The key stays on the token when its slot is removed.
-	if r := carl.post("/slots/CA/remove", "confirm", "on"); r.status != http.StatusSeeOther {
+	if r := carl.postLosing("/slots/CA/remove", "confirm", "on"); r.status != http.StatusSeeOther {
 		t.Fatalf("remove: %d %s", r.status, r.text())
 	}
 
@@ -131,7 +131,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	page := "/escrow/keys/" + key.Fingerprint
 	carl.get(page).wants(t, http.StatusOK, "Removed tokens may still have it.")
 	carl.get("/slots/CA/forget").wants(t, http.StatusForbidden, "forget its removed tokens")
-	alice.get("/slots/CA/forget").wants(t, http.StatusOK, "Escrow still has the key root.")
+	alice.send("/slots/CA/forget", "name", "CA").wants(t, http.StatusConflict, "Escrow still has the key root.")
 
 	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
 	a.slot(t, "gone", fsm.Manual)

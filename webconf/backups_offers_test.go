@@ -112,9 +112,8 @@ func TestBackupOffers(t *testing.T) {
 	if strings.Contains(destroy.body, "cannot be undone") {
 		t.Error("a key with a backup is said to be gone for good")
 	}
-	alice.post("/slots/ca/remove").wants(t, http.StatusUnprocessableEntity, "The keys fresh and root can be restored from the backup "+file,
+	alice.post("/slots/ca/remove").wants(t, http.StatusConflict, "The keys fresh and root can be restored from the backup "+file,
 		"The key fixed cannot be restored")
-	alice.get("/cluster/replace/node1").wants(t, http.StatusOK, "only if you copy that file from the machine of node1")
 
 	path := paths.Key("ca", stays.Fingerprint)
 	alice.get(path).wants(t, http.StatusOK, "No backup restores this key", "Accept key")

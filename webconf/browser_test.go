@@ -276,7 +276,8 @@ func wantsApproval(t *testing.T, first *appliance) {
 	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := first.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node3"}, root); !errors.Is(err, fsm.NeedsApproval) {
+	loss, _ := first.State().LossWithNode("node3")
+	if _, err := first.Cluster.Apply(fsm.AcceptLoss(t.Context(), loss), &fsm.RemoveNode{Node: "node3"}, root); !errors.Is(err, fsm.NeedsApproval) {
 		t.Fatalf("removing a node: %v", err)
 	}
 }

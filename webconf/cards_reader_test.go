@@ -215,7 +215,7 @@ func TestCardsInTheReader(t *testing.T) {
 	bert.post(paths.Card(checkOf(annas))+"/remove").wants(t, http.StatusForbidden)
 	anna.post(paths.Card(checkOf(annas))+"/remove").wants(t, http.StatusSeeOther)
 	officer.get("/alerts").wants(t, http.StatusOK, "that its custodian no longer has", checkOf(annas))
-	officer.get(paths.Card(checkOf(spare))+"/remove").wants(t, http.StatusOK, "Too few custodians are left")
+	officer.post(paths.Card(checkOf(spare))+"/remove").wants(t, http.StatusConflict, "Too few custodians are left")
 
 	state, err := json.Marshal(a.State())
 	if err != nil {

@@ -116,9 +116,10 @@ func settleConflicts(t *testing.T, nodes []*appliance, alice, vera *browser) {
 
 	mine, theirs = conflictOf(t, nodes[0], "pair")
 	path = paths.Conflict("ca", mine, theirs)
-	alice.post(path+"/remove", "name", "Pair", "last", "yes").wants(t, http.StatusUnprocessableEntity, "type the name pair. The key is then removed")
-	alice.post(path+"/remove", "name", "pair").wants(t, http.StatusUnprocessableEntity, "No other node holds the key")
-	alice.follow(alice.post(path+"/remove", "name", "pair", "last", "yes")).wants(t, http.StatusOK, "has been removed from node1", "Key pair")
+	alice.post(path+"/remove", "name", "Pair", "last", "yes").wants(t, http.StatusUnprocessableEntity, "the name of the key: pair")
+	asked := alice.post(path+"/remove", "name", "pair", "last", "yes")
+	asked.wants(t, http.StatusConflict, "The key pair cannot be restored")
+	alice.follow(alice.acceptLoss(asked)).wants(t, http.StatusOK, "has been removed from node1", "Key pair")
 	eventually(t, "the key is gone", func() bool {
 		return !slices.ContainsFunc(nodes[0].Keys.Coverage(), func(k coverage.KeyCoverage) bool { return k.Key.Fingerprint == mine })
 	})

@@ -527,7 +527,8 @@ func (o oneLogin) offline(t *testing.T) {
 	for _, name := range []string{"node3", "node1"} {
 		eventually(t, "node2 has removed "+name, func() bool {
 			// The leader hands over first. If that fails, the error says to check and try again.
-			if err := o.two.Remove(t.Context(), root, name, true); errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Conflict) {
+			loss, _ := o.two.State().LossWithNode(name)
+			if err := o.two.Remove(fsm.AcceptLoss(t.Context(), loss), root, name, true); errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Conflict) {
 				t.Log(err)
 			} else if err != nil && !errors.Is(err, fsm.NotFound) {
 				t.Fatal(err)

@@ -463,13 +463,13 @@ func TestKeysOnYubiKey(t *testing.T) {
 	// Replacing one needs a confirmation, and the approvals for destroying it.
 	old := card.PublicKey(pivcard.Authentication).(*ecdsa.PublicKey)
 	asked := send("9a", pivcard.ManagementKey)
-	asked.wants(t, http.StatusUnprocessableEntity, "the certificate of Root CA", "Destroy what is in PIV slot 9a")
-	confirm := []string{"replaces", regexp.MustCompile(`name="replaces" value="(9a-\w+)"`).FindStringSubmatch(asked.body)[1]}
-	send("82", pivcard.ManagementKey, confirm...).wants(t, http.StatusUnprocessableEntity, "what is there: the RSA 2048 key")
+	asked.wants(t, http.StatusConflict, "the certificate of Root CA", "What is in PIV slot 9a")
+	confirm := lossOf(t, asked)
+	send("82", pivcard.ManagementKey, confirm...).wants(t, http.StatusConflict, "for a new key: the RSA 2048 key")
 	vera := d.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	_, err = d.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor}, root)
 	d.must(err)
-	request := send("9a", pivcard.ManagementKey, confirm...).location()
+	request := d.alice.acceptLoss(send("9a", pivcard.ManagementKey)).location()
 	if !strings.HasPrefix(request, "/approvals/") || !old.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Fatalf("the key was replaced without approval: %q", request)
 	}

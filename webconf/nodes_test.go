@@ -27,7 +27,7 @@ func TestRemoveNode(t *testing.T) {
 	a, gone := nodes[0], nodes[1]
 	a.administrator(t)
 	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Remove node", "Its HSM and the keys in it are not changed")
+	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Review removal", "Contents of node2")
 	if r := alice.get("/cluster/replace/node2"); strings.Contains(r.text(), "Done") {
 		t.Errorf("a step is done before the replacement has begun: %s", r.text())
 	}

@@ -227,7 +227,7 @@ func outsidePages(text string) []base.Page {
 		{Name: "setup", Title: "First start", Form: failed("setup", text), Data: peoplepages.SetupView{Fingerprint: "", Cluster: text}},
 		{Name: "removed", Title: "Removed", Data: nodepages.RemovedView{Node: "node1", Cluster: text, Module: text, Since: time.Now(), Left: nil}},
 		{Name: "removed", Title: "Removed", Data: nodepages.RemovedView{Node: "node1", Cluster: text, Module: text, Since: time.Now(), Left: &node.LeftBehind{Node: text, Time: time.Now(), By: text}}},
-		{Name: "leave", Title: "Leave", Form: failed("leave", text), Data: nodepages.LeaveView{Node: "node1", Cluster: text, Slots: true}},
+		{Name: "leave", Title: "Leave", Form: failed("leave", text), Data: nodepages.LeaveView{Node: "node1", Cluster: text}},
 		{Name: "leave", Title: "Leave", Form: base.NewForm("leave", nil), Data: nodepages.LeaveView{Node: "node1", Cluster: text, Obstacle: text}},
 		{Name: "leave", Title: "Left", Data: nodepages.LeaveView{Node: "node1", Cluster: text, Done: true}},
 		{Name: "onward", Title: "One moment", Data: "/login?next=" + text},

@@ -76,9 +76,10 @@ func TestLossOnAnotherNode(t *testing.T) {
 	generate(t, nodes[1].application(t, "web"), key)
 	a.sees(t, 1)
 	const remove = "/slots/web/remove"
-	b.post(remove, selecting("remove", remove, "node1 node2")...).wants(t, http.StatusUnprocessableEntity, "not removed from node1, node2", "fixed")
-	b.follow(b.post(remove, selecting("remove", remove, "node1 node2", "confirm", "yes")...)).wants(t, http.StatusOK, "removed from node1 and node2")
-	b.get("/slots/web/forget").wants(t, http.StatusOK, "only the removed tokens have: fixed")
+	loss := b.post(remove, selecting("remove", remove, "node1 node2", "confirm", "yes")...)
+	loss.wants(t, http.StatusConflict, "Nothing was done yet on node1 and node2", "web/fixed")
+	b.follow(b.acceptLoss(loss)).wants(t, http.StatusOK, "removed from node1 and node2")
+	b.send("/slots/web/forget", "name", "web").wants(t, http.StatusConflict, "only the removed tokens have: fixed")
 
 	// The real forms for several nodes meet a loss only in a race.
 	const path = "/slots/CA/try"

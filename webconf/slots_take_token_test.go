@@ -80,8 +80,8 @@ func TestTakeToken(t *testing.T) {
 		t.Errorf("the program that uses the token is locked out: %v", err)
 	}
 
-	b.post("/slots/legacy/remove").wants(t, http.StatusUnprocessableEntity, "Keys that no other node has: root-of-legacy")
-	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial,
+	b.post("/slots/legacy/remove").wants(t, http.StatusConflict, "legacy/root-of-legacy")
+	b.follow(b.postLosing("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial,
 		"Anyone who knows its authentication code can use it in a slot again.", "No slots yet")
 	b.get("/slots/legacy").wants(t, http.StatusNotFound)
 	b.get("/audit?text=legacy").wants(t, http.StatusOK, "Slot removed from a node", "alice")
@@ -89,7 +89,7 @@ func TestTakeToken(t *testing.T) {
 	if err := token.TryCode(t.Context(), []byte(testCode)); err == nil {
 		t.Error("the code was to be replaced")
 	}
-	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 still stores its authentication code")
+	b.follow(b.postLosing("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 still stores its authentication code")
 	again := b.get(takeLink(t, b, token.Serial))
 	again.wants(t, http.StatusOK, "Create slot", "node1 still stores its authentication code")
 	b.follow(b.post("/new-slot", "label", "legacy", "mode", "generated", "sync", "manual")).wants(t, http.StatusOK, token.Serial)
@@ -117,7 +117,7 @@ func TestRemovedSlotPages(t *testing.T) {
 	const guards = "generated mode, purposes (new-ca), accounts (carl) and synchronization (approval)"
 	remove := func() {
 		t.Helper()
-		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Purposes: new CA keys",
+		carl.follow(carl.postLosing("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Purposes: new CA keys",
 			"Accounts: carl", "1 key", "Take back")
 	}
 
@@ -137,8 +137,8 @@ func TestRemovedSlotPages(t *testing.T) {
 	carl.follow(carl.post("/new-slot", own...)).wants(t, http.StatusOK, "needs the approval of 1 person with the role security-officer",
 		"whose authentication code only the node has stored")
 	carl.post("/slots/ca/forget", "name", "ca").wants(t, http.StatusForbidden)
-	alice.get("/slots/ca/forget").wants(t, http.StatusOK, "Accounts: carl", "This cannot be undone")
-	alice.post("/slots/ca/forget", "name", "other").wants(t, http.StatusUnprocessableEntity, "type the label of the slot")
+	alice.get("/slots/ca/forget").wants(t, http.StatusOK, "Accounts: carl")
+	alice.post("/slots/ca/forget", "name", "other").wants(t, http.StatusUnprocessableEntity, "the label of the slot: ca")
 	if page := alice.follow(alice.post("/slots/ca/forget", "name", "ca")); !strings.Contains(page.body, "are forgotten") ||
 		strings.Contains(page.body, "Removed slots and tokens") {
 		t.Errorf("after it was forgotten: %s", page.body)

@@ -88,7 +88,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 			Title: "Forget",
 			Nav:   "/slots",
 			Form:  failed("forget", text),
-			Data:  slotpages.ForgetView{Label: text, Removed: all.Removed, Keys: []string{text}, Copies: []string{text}},
+			Data:  slotpages.ForgetView{Label: text, Removed: all.Removed},
 		})
 
 	elsewhere := *v
@@ -281,7 +281,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 		var on []string
 		eventually(t, page+" selects both nodes", func() bool { on = selectedNodes(b.get(page)); return len(on) == 2 })
 		action, _, _ := strings.Cut(page, "?")
-		return b.follow(b.post(action, selecting(form, page, strings.Join(on, " "), fields...)...))
+		return b.follow(b.postLosing(action, selecting(form, page, strings.Join(on, " "), fields...)...))
 	}
 
 	const done = " node1 and node2. "
@@ -327,11 +327,11 @@ func TestSlotOnAllNodes(t *testing.T) {
 	b.follow(repair(testCode)).wants(t, http.StatusOK, "is now stored on node2")
 
 	const last = "Keys that no other node has: root"
-	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "The other nodes keep it") {
+	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "stays in the HSM") {
 		t.Errorf("removing one of two copies: %s", r.text())
 	}
 	both := slot + "/remove?on=node1&on=node2"
-	b.get(both).wants(t, http.StatusOK, last, "No other node has this slot", "Remove the slot anyway")
+	b.get(both).wants(t, http.StatusOK, last)
 	send("remove", both, "confirm", "yes").wants(t, http.StatusOK, done)
 	eventually(t, "both tokens can be taken back", func() bool { return strings.Count(b.get("/slots").text(), "Take back on") == 2 })
 }

@@ -57,13 +57,14 @@ func TestStolenNode(t *testing.T) {
 	}
 	alice.get("/cluster/nodes/node3").wants(t, http.StatusOK, "Declare stolen")
 	alice.get("/cluster/stolen").wants(t, http.StatusOK, "No stolen nodes")
-	alice.get("/cluster/stolen/node3").wants(t, http.StatusOK, "ca-1", "ca-2", "nowhere", "1 open invitation is withdrawn", "Declare node3 stolen")
+	alice.get("/cluster/stolen/node3").wants(t, http.StatusOK, "ca-1", "ca-2", "nowhere", "Declare node3 stolen")
+	alice.send("/cluster/stolen/node3", "name", "node3").wants(t, http.StatusConflict, "withdraws 1 open invitation", "can never join again")
 	alice.get("/cluster/stolen/node9").wants(t, http.StatusNotFound)
 	alice.get("/cluster/stolen/node1").wants(t, http.StatusOK, "Log in on another node")
 	carl.post("/cluster/stolen/node3", "name", "node3").wants(t, http.StatusForbidden)
 	carl.post("/cluster/stolen", "record", "x").wants(t, http.StatusForbidden)
 	for _, wrong := range []string{"", "node2", "NODE3"} {
-		alice.post("/cluster/stolen/node3", "name", wrong).wants(t, http.StatusUnprocessableEntity, "type its name: node3")
+		alice.post("/cluster/stolen/node3", "name", wrong).wants(t, http.StatusUnprocessableEntity, "the name of the node: node3")
 	}
 	alice.post("/cluster/stolen/node1", "name", "node1").wants(t, http.StatusUnprocessableEntity, "cannot declare itself stolen")
 	key := a.State().Nodes["node3"].Key

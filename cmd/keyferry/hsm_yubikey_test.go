@@ -59,7 +59,7 @@ func TestCommandsForPIVSlots(t *testing.T) {
 		t.Errorf("%+v, %v", s, err)
 	}
 
-	refuses("add --replace", create...)
+	refuses("add --accept-loss", create...)
 	if !first.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Fatal("the key was replaced unasked")
 	}

@@ -52,6 +52,7 @@ var CompareNodes = declare[node.Agreement](Spec{
 var RejoinCluster = declare[node.Rejoined](Spec{
 	Name: "RejoinCluster", Summary: "Replace this node's data with that of the others",
 	Method: post, Path: "/cluster/rejoin", May: fsm.MayManageNodes,
+	Risky: []string{"cluster rejoin"},
 }, None{})
 
 // LocateNode tells this node the new address of another, which must prove its identity there. It needs
@@ -81,7 +82,8 @@ type NodeLosses struct {
 }
 
 // RemoveNode removes another node from the cluster. Its HSM is not changed. Keys that only it has are
-// then missing in the cluster: see GetNodeLosses.
+// then missing in the cluster: see GetNodeLosses. If one of them is in no backup, the call is refused
+// without the ID of that loss. A stolen node needs none, and may be one that a forced recovery has left behind.
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
 	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network,
@@ -99,7 +101,7 @@ type RemoveNodeRequest struct {
 }
 
 // ReplaceNode removes a broken node, which must be offline, and invites a new machine with the same
-// name. The invitation is valid for 24 hours.
+// name. The invitation is valid for 24 hours. A loss needs its ID, as for RemoveNode.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
 	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes,
@@ -159,13 +161,15 @@ type ForceRecoveryRequest struct {
 }
 
 // LeaveCluster prepares this node, which was removed or left behind, to join again. It forgets the
-// cluster at its next start, but keeps its tokens and their codes.
+// cluster at its next start, but keeps its tokens and their codes. If a key is only in escrow, and no node
+// confirms that the cluster has that copy, the call is refused without the ID of that loss.
 //
 // The only node of a cluster without keys can leave it too. That ends the cluster, and the node starts
 // as a new one within seconds. All of its slots must be active, so that it can list their tokens.
 var LeaveCluster = declare[None](Spec{
 	Name: "LeaveCluster", Summary: "Prepare a removed node to join again, or end a cluster without keys",
 	Method: post, Path: "/cluster/leave", May: fsm.MayManageNodes, Always: true, Lenient: true,
+	Risky: []string{"cluster leave"},
 }, None{})
 
 // StayInCluster lets this node, which was left behind, continue with the others that were. Call it on

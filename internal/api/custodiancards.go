@@ -51,6 +51,7 @@ type AddCustodianCardResponse struct {
 var RemoveCustodianCard = declare[custody.Card](Spec{
 	Name: "RemoveCustodianCard", Summary: "Remove a custodian's smart card",
 	Method: post, Path: "/cards/remove", May: fsm.MayManageAccounts,
+	Risky: []string{"custodians cards remove"},
 }, CardRef{Card: exampleCard})
 
 // A CardRef names a smart card.

@@ -15,10 +15,10 @@ type Losses struct {
 	Owner   bool         `json:"owner"`   // no other node that is online holds the owner key
 	Slots   []LossesSlot `json:"slots"`   // the slots in which it has a token
 	Keys    int          `json:"keys"`    // the number of its keys, in all slots
-	Alone   int          `json:"alone"`   // how many of them have no usable copy on another node
+	Alone   int          `json:"alone"`   // how many of them have no usable copy on another node, and are not to be destroyed
 	Apps    []string     `json:"applications"`
 
-	Loss     string `json:"loss,omitempty"`     // with this ID as accept_loss, the removal is refused if it would lose other keys
+	Loss     string `json:"loss,omitempty"`     // the ID that the removal needs as accept_loss if a key would have no copy and no backup
 	Indirect int    `json:"indirect,omitempty"` // the number of further keys whose last backup or master escrow key is on the node
 }
 
@@ -51,13 +51,8 @@ func Lost(s *fsm.State, name string) Losses {
 				one.Others = append(one.Others, other)
 			}
 		}
-		copies := s.Copies(label)
-		for _, h := range s.Keys[label][name].Keys {
-			one.Keys++
-			if len(copies.Others(name, h)) == 0 {
-				one.Alone++
-			}
-		}
+		one.Keys = len(s.Keys[label][name].Keys)
+		one.Alone = len(s.Copies(label).OnlyOn(name))
 		l.Slots = append(l.Slots, one)
 		l.Keys, l.Alone = l.Keys+one.Keys, l.Alone+one.Alone
 	}

@@ -35,6 +35,7 @@ type TheftKey struct {
 	By     string    `json:"by,omitempty"`
 
 	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
+	Former bool `json:"former,omitempty"` // it may be on a token of the node that had left the slot
 }
 
 // TheftOf returns what would be compromised with a member.
@@ -42,11 +43,10 @@ func TheftOf(s *fsm.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
 	copies := map[string]fsm.Copies{}
-	for label := range s.Slots {
-		copies[label] = s.Copies(label)
-	}
-
 	for _, k := range s.Exposed(name) {
+		if _, known := copies[k.Slot]; !known {
+			copies[k.Slot] = s.Copies(k.Slot)
+		}
 		v.Held = append(v.Held, theftKey(s, k, copies[k.Slot].Others(name, k.Key)))
 	}
 
@@ -85,7 +85,7 @@ func Thefts(s *fsm.State) []Theft {
 
 func theftKey(s *fsm.State, k fsm.StolenKey, others []string) TheftKey {
 	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: others,
-		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
+		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow, Former: k.Former}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[app].Slots, k.Slot) {
 			v.Apps = append(v.Apps, app)

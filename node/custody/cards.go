@@ -189,7 +189,19 @@ func (k *Cards) Remove(ctx context.Context, actor fsm.Actor, point []byte) error
 	if account == "" {
 		return acts.Refuse("the card %s is not registered for a custodian", card.Check(point))
 	}
-	return k.c.h.Apply(ctx, &fsm.RemoveCustodianCard{Account: account, Point: point}, actor)
+
+	// A stolen card must not count, so no loss stops a request without an ID. One with an ID is for the loss that a person has seen.
+	remove := &fsm.RemoveCustodianCard{Account: account, Point: point}
+	if fsm.HasLossID(ctx) {
+		s := k.c.h.State()
+		if err := s.Review(ctx, remove, actor); err != nil {
+			return err
+		}
+		if _, err := s.CheckLoss(ctx, remove, actor, k.c.h.Name()); err != nil {
+			return err
+		}
+	}
+	return k.c.h.Apply(ctx, remove, actor)
 }
 
 // A HandOver says who gets a card.

@@ -91,10 +91,11 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 }
 
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
-// confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
+// confirmation: the key's label here, or its ID if it has none. A request with a loss ID needs none. The last copy
+// in the cluster is removed only with the ID of that loss, or if last is set.
 func (k *Keys) RemoveHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
 	err := k.removeHere(ctx, actor, slot, fingerprint, name, last)
-	if fsm.LossID(err) != "" { // another node has just removed its copy, so this is now the last one
+	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copy, so this is now the last one
 		return k.removeHere(ctx, actor, slot, fingerprint, name, last)
 	}
 	return err
@@ -107,29 +108,33 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	if name != cmp.Or(h.Label, h.ID) {
+	if name != cmp.Or(h.Label, h.ID) && (name != "" || !fsm.HasLossID(ctx)) {
 		return acts.Refuse("nothing was removed: the name of the key is %q on %s, not %q", cmp.Or(h.Label, h.ID), k.h.Name(), name)
 	}
 
 	same := coverage.SameTokens(s.Slots[slot])
 	offline := coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
-	if len(others) == 0 && !last {
-		var u acts.Unconfirmed
-		u.Unless(last, "last", fmt.Sprintf("%s. Once removed, it %s: confirm that you want this",
-			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
-		return u.Refusal()
-	}
-
 	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
 	}
 
+	var u acts.Unconfirmed
 	if len(others) == 0 {
 		remove.Detail += ", the last copy"
 		remove.Last = true
+		u.Unless(last, "last", fmt.Sprintf("%s. Once removed, it %s",
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
+	}
+
+	if !last {
+		begin := remove.Begin("")
+		begin.Keys = fsm.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
+		if ctx, err = k.h.ConfirmLoss(ctx, s, begin, actor, u.Refusal()); err != nil {
+			return err
+		}
 	}
 
 	done, err := k.removing(slot)

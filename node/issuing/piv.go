@@ -66,7 +66,7 @@ func offeredPIVSlots(ctx context.Context, token *hsm.Token) (list []PIVSlot, err
 type ReplaceError struct{ PIVSlot }
 
 func (e *ReplaceError) Error() string {
-	return e.Warning() + ". Nothing was changed: choose another PIV slot, or confirm that you replace it"
+	return e.Warning() + ". To keep that, choose another PIV slot"
 }
 
 // choosePIVSlot reads the card again, and returns the chosen PIV slot.
@@ -96,10 +96,33 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 		}
 	}
 
-	if there := describePIVSlot(chosen); !chosen.Free() && d.Replaces != there.Replaces {
-		return chosen, fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
-	}
 	return chosen, nil
+}
+
+// emptying returns the act that destroys what is in a PIV slot.
+func (i *Issuing) emptying(actor fsm.Actor, slot string, place hsm.PIVSlot) acts.Act {
+	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+		Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
+	if place.Key != nil {
+		remove.Key = tokenKey{key: *place.Key}.actKey()
+		remove.Last = true
+	}
+	return remove
+}
+
+// confirmEmptying refuses to overwrite a PIV slot unless the request names its content, by OnDevice.Replaces or by the ID of the loss.
+func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (context.Context, error) {
+	s := i.h.State()
+	there := describePIVSlot(place)
+	switch {
+	case place.Free():
+		return ctx, nil
+	case d.Replaces == there.Replaces: // the management key is tried first, and a review covers only the first act
+		return ctx, s.Review(ctx, remove.Begin(""), remove.Actor)
+	}
+
+	refusal := fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
+	return i.h.ConfirmLoss(ctx, s, remove.Begin(""), remove.Actor, refusal)
 }
 
 // withManagementKey calls f with a pasted management key, without separators. A wrong key yields an error for its field.
@@ -129,6 +152,11 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		return key, err
 	}
 
+	remove := i.emptying(act.Actor, slot, place)
+	if ctx, err = i.confirmEmptying(ctx, remove, place, d); err != nil {
+		return key, err
+	}
+
 	act.Detail = fmt.Sprintf("%s key in PIV slot %s, not extractable, on node/%s", s.Kind(), place.Name, i.h.Name())
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	err = withManagementKey(d.ManagementKey, func(managementKey []byte) error {
@@ -148,14 +176,6 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		}
 		if err := i.checkCreation(ctx, token, slot, act, place, managementKey); err != nil {
 			return err
-		}
-
-		remove := acts.Act{Actor: act.Actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
-			Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
-		if place.Key != nil {
-			// the confirmation has named it
-			remove.Key = tokenKey{key: *place.Key}.actKey()
-			remove.Last = true
 		}
 		return i.h.Acts.Do(ctx, remove, create)
 	})

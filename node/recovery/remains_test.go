@@ -20,7 +20,8 @@ func TestRemains(t *testing.T) {
 	}
 
 	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
-		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
+		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{"node1": {}, "node2": {}, "node3": {}}}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
 	voters := []string{"node1", "node2", "node3", "node4", "node5"}
 	at := func(term, index uint64, answers bool) acts.Seen {
 		return acts.Seen{Answers: answers, Health: acts.Health{Reach: cluster.Reach{Term: term, Index: index}}}

@@ -5,6 +5,7 @@ package slots
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,6 +44,8 @@ type Leaving struct {
 	Escrowed int                `json:"escrowed,omitempty"`  // the number of keys in escrow whose master escrow key is in Alone
 
 	Remembered []string `json:"remembered,omitempty"` // protections that apply again if the token or its keys come back
+
+	Loss string `json:"loss,omitempty"` // the ID that the removal needs as accept_loss, if it takes the last usable copy of a key
 }
 
 // Leaving previews the removal of a slot from this node.
@@ -72,6 +75,11 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 		list = append(list, l)
 	}
 
+	if len(list) > 0 {
+		for i, id := range state.LossesInTurn(list[0].act(fsm.Actor{}), nodes) {
+			list[i].Loss = id
+		}
+	}
 	return list
 }
 
@@ -117,7 +125,6 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 
 	l.Incomplete = state.Keys[rec.Slot][me].Incomplete
 	same := coverage.SameTokens(slot)
-	copies := state.Copies(rec.Slot, slices.Concat(gone, l.Offline)...)
 	l.Same = same.Others(me)
 	l.Remembered = rememberedOf(state, me, slot)
 	for name := range slot.Seats {
@@ -125,14 +132,15 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 	}
 
 	for fp, h := range held[me].Keys {
-		name := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		if _, ordered := state.Destruction(rec.Slot, fp); ordered {
-			l.Doomed = append(l.Doomed, name)
-		} else if len(copies.Others(me, h)) == 0 {
-			if _, master := state.Escrow.Masters[fp]; master {
-				l.Escrowed += len(state.Escrow.Needing(fp))
-			}
-			l.Alone = append(l.Alone, name)
+			l.Doomed = append(l.Doomed, nameOf(h))
+		}
+	}
+
+	for _, h := range state.Copies(rec.Slot, l.Offline...).OnlyOn(me, gone...) {
+		l.Alone = append(l.Alone, nameOf(h))
+		if _, master := state.Escrow.Masters[h.Fingerprint]; master {
+			l.Escrowed += len(state.Escrow.Needing(h.Fingerprint))
 		}
 	}
 
@@ -144,6 +152,10 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 	}
 	l.BackedUp = catalog.Fallbacks(state, rec.Slot, alone, "")
 	return l
+}
+
+func nameOf(h fsm.Held) coverage.KeyName {
+	return coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: h.Fingerprint}
 }
 
 func byLabel(a, b coverage.KeyName) int {
@@ -169,7 +181,8 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 	return ""
 }
 
-// Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost.
+// Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost. They are for the audit
+// log, for approvers and for the refusal of a script. People read the review instead.
 func (l Leaving) Losses() (list []string) {
 	if l.Mode == fsm.Generated && !l.Keeps && len(l.Alone) > 0 {
 		list = append(list, "The node forgets the stored code, which the token has refused. "+
@@ -222,19 +235,25 @@ func Losses(removals []Leaving) (list []string) {
 	return list
 }
 
-// Unconfirmed returns the refusal of removals that nobody has confirmed, or nil if they lose nothing.
+// Unconfirmed returns the refusal of removals that nobody has confirmed, with the ID of their loss, or nil if they lose nothing.
 func Unconfirmed(removals ...Leaving) error {
 	var label string
-	var nodes []string
+	var nodes, ids []string
 	for _, l := range removals {
 		label = l.Slot
 		nodes = append(nodes, l.Node)
+		ids = append(ids, l.Loss)
 	}
-	var u acts.Unconfirmed
+
 	losses := Losses(removals)
-	u.Unless(len(losses) == 0, "confirm", fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s",
+	if len(losses) == 0 {
+		return nil
+	}
+
+	var u acts.Unconfirmed
+	u.Unless(false, "confirm", fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s",
 		label, strings.Join(nodes, ", "), strings.Join(losses, ". ")))
-	return u.Refusal()
+	return fsm.WithLossID(u.Refusal(), cmp.Or(fsm.JoinLosses(ids...), fsm.NoLoss))
 }
 
 // WayBack explains how to use the token in a slot again, and how to delete it.
@@ -276,10 +295,11 @@ func someKeys(keys []coverage.KeyName) string {
 	return strings.Join(names, ", ")
 }
 
-// Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
+// Remove removes a slot from this node. The token keeps its keys. If there are Losses, ctx must have their ID.
+// confirmed accepts them whatever they are.
 func (s *Slots) Remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
 	l, err := s.remove(ctx, actor, label, confirmed)
-	if fsm.LossID(err) != "" { // another node has just removed its copies, so preview the losses again
+	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copies, so preview the losses again
 		return s.remove(ctx, actor, label, confirmed)
 	}
 	return l, err
@@ -302,20 +322,26 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 	}
 
 	s.listKeys(ctx, label)
-	l, err := s.Leaving(label)
-	if err != nil {
-		return l, err
+	state := s.h.State() // the act must name the keys of the same state in which their ID is checked
+	l := s.leavingOf(state, s.h.Name(), rec)
+	l.Delete = s.deleteCommand(rec)
+	remove := l.act(actor)
+	if !confirmed {
+		if ctx, err = s.h.ConfirmLoss(ctx, state, remove, actor, Unconfirmed(l)); err != nil {
+			return l, err
+		}
 	}
-	if err := Unconfirmed(l); err != nil && !confirmed {
-		return l, err
-	}
+	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
+}
 
+// act returns the first record of the removal.
+func (l Leaving) act(actor fsm.Actor) *fsm.BeginAct {
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
-	remove := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
+	remove := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
 	remove.Keys = fsm.ListOf(l.lost()...)
 	remove.Offline = fsm.ListOf(l.Offline...)
-	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
+	return remove
 }
 
 // tokenTimeout bounds calls to a token that may be gone.

@@ -133,15 +133,19 @@ func (s *Slots) Removed(label string) []Removed {
 // Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
 func (s *Slots) Forget(ctx context.Context, actor fsm.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
-	text := fmt.Sprintf("The protections of the removed tokens of slot %s would be forgotten. "+
-		"If such a token or one of its keys comes back, its earlier security level, allowed purposes and accounts do not come with it. "+
-		"Nor do the key domain, roles, isolation and policies of a removed slot, or the purposes of keys without a certificate.", label)
+	forget := &fsm.ForgetSlot{Slot: label}
+	if err := s.h.State().Review(ctx, forget, actor); err != nil {
+		return nil, err
+	}
+
 	var u acts.Unconfirmed
+	text := fmt.Sprintf("The protections of the removed tokens of slot %s are not forgotten until you confirm it.", label)
 	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(slices.Concat([]string{text}, KeysAlone(list), Copies(list)), " "), "."))
 	if err := u.Refusal(); err != nil {
 		return nil, err
 	}
-	if _, err := s.h.Cluster.Apply(ctx, &fsm.ForgetSlot{Slot: label}, actor); err != nil {
+
+	if _, err := s.h.Cluster.Apply(ctx, forget, actor); err != nil {
 		return nil, err
 	}
 	return list, nil

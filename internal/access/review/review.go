@@ -112,7 +112,12 @@ func (c *comparison) run() Review {
 	c.compareCluster()
 	c.listLocal()
 	c.listLosses()
+	c.listRemovals()
 	c.listNodesLeftOut()
+	if c.declaresTheft() {
+		c.shown = []string{c.Detail}
+	}
+
 	c.review.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", c.Act, c.review.Slots, c.shown)))
 	return c.review
 }

@@ -32,7 +32,7 @@ func TestDigestCoversEachWarning(t *testing.T) {
 func TestIncompleteListingIsNamed(t *testing.T) {
 	before := &fsm.State{
 		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {}}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {Reported: longAgo}}},
 	}
 	leaving := func(stays string) Review {
 		after := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{stays: {}}}}}

@@ -109,7 +109,7 @@ func leaveCluster(c *call, _ api.None) (api.None, error) {
 	if c.m.Removed().IsZero() && len(c.m.State().Nodes) == 1 {
 		return api.None{}, c.m.Dissolve(c.ctx, c.actor)
 	}
-	return api.None{}, c.m.Leave()
+	return api.None{}, c.m.LeaveAs(c.ctx, c.actor)
 }
 
 func stayInCluster(c *call, _ api.None) (api.None, error) {

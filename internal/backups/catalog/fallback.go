@@ -46,16 +46,18 @@ func Fallbacks(s *fsm.State, slot string, fingerprints []string, leaving string)
 // OnlyOn returns the fallbacks of the keys that are lost with a node.
 func OnlyOn(s *fsm.State, node string) (list []Fallback) {
 	for label := range sortedEntries(s.Slots) {
-		var alone []string
-		copies := s.Copies(label)
-		for fp, h := range sortedEntries(s.Keys[label][node].Keys) {
-			if _, destroyed := s.Destruction(label, fp); !destroyed && len(copies.Others(node, h)) == 0 {
-				alone = append(alone, fp)
-			}
-		}
-		list = append(list, Fallbacks(s, label, alone, node)...)
+		list = append(list, FallbacksOf(s, label, s.Copies(label).OnlyOn(node), node)...)
 	}
 	return list
+}
+
+// FallbacksOf is Fallbacks for the records of keys.
+func FallbacksOf(s *fsm.State, slot string, keys []fsm.Held, leaving string) []Fallback {
+	var fingerprints []string
+	for _, k := range keys {
+		fingerprints = append(fingerprints, k.Fingerprint)
+	}
+	return Fallbacks(s, slot, fingerprints, leaving)
 }
 
 // recoverable reports whether a key has a verified copy in escrow, and a node other than leaving has the master key that opens it.

@@ -123,7 +123,7 @@ func TestCommandsOfOneSlot(t *testing.T) {
 		{&RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}, true},
 		{&RecordPackage{Package: testPackage("pkg-2", "node2")}, true},
 	} {
-		if _, err := try(t, s, step{"node1", as("co"), c.cmd}); (err == nil) != c.want {
+		if _, err := try(t, s, step{"node1", as("co"), c.cmd}); (err == nil || LossID(err) != "") != c.want {
 			t.Errorf("%s %+v: %v", c.cmd.Kind(), c.cmd, err)
 		}
 	}

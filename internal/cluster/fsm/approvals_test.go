@@ -33,7 +33,7 @@ func unruled(t testing.TB, s *State, steps ...step) *State {
 	t.Helper()
 	free := *s
 	free.Policies = nil
-	next := *play(t, &free, steps...)
+	next := *playLosing(t, &free, steps...)
 	next.Policies = s.Policies
 	return &next
 }

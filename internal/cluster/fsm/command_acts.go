@@ -38,9 +38,7 @@ func (c *BeginAct) rules() rules {
 	r.alsoNow = c.furtherActs
 	r.access = c.intendedAccess
 	r.kinds = c.kinds
-	if c.Act == seatRemove || c.Act == keyRemoveHere {
-		r.loss = c.lossRules(r.keys)
-	}
+	r.loss = c.lossRules(r.keys)
 	if c.Act == seatRemove {
 		r.removes = seats{slot: c.Slot}
 	}

@@ -261,7 +261,11 @@ type RemoveCustodianCard struct {
 }
 
 func (c *RemoveCustodianCard) Kind() string { return "custodian.card-gone" }
-func (c *RemoveCustodianCard) rules() rules { return personal(noScope, effects{loss: anyLoss}) }
+
+func (c *RemoveCustodianCard) rules() rules {
+	return personal(noScope, effects{loss: lossRules{names: anyLoss.names, confirmed: true}})
+}
+
 func (c *RemoveCustodianCard) describe() (string, string) {
 	return "account/" + c.Account, "card " + CardCheck(c.Point)
 }

@@ -26,6 +26,8 @@ type Left struct {
 	Node  string   `json:"node"`
 	Keys  []string `json:"keys"`  // hashes of its current and earlier identity keys; see KeyHash
 	Alone int      `json:"alone"` // how many keys were on nodes left behind only, this one among them
+
+	Serial string `json:"serial,omitempty" since:"7"` // of its admin token
 }
 
 // LeftBehind finds when the node with an identity key was left behind. A node that has joined anew is not.
@@ -117,14 +119,14 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 
 // leaving is what is remembered of nodes that are left behind.
 func (s *State) leaving(nodes []string) []Left {
-	counts := Held.Identified
-	if s.Protocol() < protocolIdentified { // the numbers are in the audit trail, which older programs compute, too
-		counts = func(Held) bool { return true }
-	}
-	left, lost := []Left{}, s.heldOnlyBy(nodes, counts)
+	left := []Left{}
+	alone := s.countLeftBehind(nodes)
 	for _, name := range nodes {
 		n := s.Nodes[name]
-		l := Left{Node: name, Keys: []string{n.Key}, Alone: len(lost[name])}
+		l := Left{Node: name, Keys: []string{n.Key}, Alone: alone[name]}
+		if s.Protocol() >= protocolFormerThefts {
+			l.Serial = n.Serial
+		}
 		for _, p := range n.Past {
 			l.Keys = append(l.Keys, p.Key)
 		}
@@ -147,32 +149,4 @@ func (s *State) Agreement(votes []Vote, actor Actor, node string) (has, needs in
 	}
 	a := Approval{Asker: actor, Node: node, Votes: votes}
 	return a.needs(p) - s.missing(a, []Policy{p}), a.needs(p), p.Role
-}
-
-// HeldOnlyBy lists the keys that are on some of these nodes and on no other: by node. A key that is not identified is always
-// listed, because this package cannot tell which nodes see the same token.
-func (s *State) HeldOnlyBy(nodes []string) map[string][]StolenKey {
-	return s.heldOnlyBy(nodes, Held.Identified)
-}
-
-// heldOnlyBy is HeldOnlyBy with the test of whether a key counts as a copy.
-func (s *State) heldOnlyBy(nodes []string, counts func(Held) bool) map[string][]StolenKey {
-	lost := map[string][]StolenKey{}
-	for _, label := range sorted(s.Keys) {
-		stays, copies, exact := map[string]bool{}, s.Copies(label), s.Protocol() >= protocolLosses
-		for node, held := range s.Keys[label] {
-			for fp, h := range held.Keys {
-				stays[fp] = stays[fp] || !slices.Contains(nodes, node) && counts(h) && (!exact || copies.Usable(node, fp))
-			}
-		}
-		for _, node := range nodes {
-			held := s.Keys[label][node].Keys
-			for _, fp := range sorted(held) {
-				if !stays[fp] || !counts(held[fp]) {
-					lost[node] = append(lost[node], StolenKey{Slot: label, Mode: s.Slots[label].Seats[node].Mode, Key: held[fp]})
-				}
-			}
-		}
-	}
-	return lost
 }

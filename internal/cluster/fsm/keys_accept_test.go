@@ -70,7 +70,7 @@ func TestAccept(t *testing.T) {
 		"another node leaves the slot":  {step{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node2"}}, true},
 		"somebody has it reported anew": {step{"node1", anna, &ReportKeyAgain{Slot: "payments", Key: "stays"}}, false},
 	} {
-		if _, still := play(t, s, c.do).Acceptance("payments", "stays"); still != c.stays {
+		if _, still := playLosing(t, s, c.do).Acceptance("payments", "stays"); still != c.stays {
 			t.Errorf("%s: still accepted: %v, want %v", name, still, c.stays)
 		}
 	}

@@ -55,7 +55,7 @@ func TestLastCopy(t *testing.T) {
 		"deletions follow":       {[]step{follow, deletes("node2", "root")}, ""},
 		"kept, but no copy":      {[]step{follow, deletes("node2", "root"), {"node1", anna, &KeepKeys{Slot: "zones", Keys: []string{"root"}}}}, VanishedDeleted},
 	} {
-		s := play(t, lonely(t), c.steps...)
+		s := playLosing(t, lonely(t), c.steps...)
 		if v, vanished := s.VanishedKey("zones", "root"); vanished != (c.cause != "") || (vanished && v.Cause != c.cause) {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, v)
 		}

@@ -5,12 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/internal/access"
 )
@@ -20,8 +18,10 @@ import (
 // report is never refused for a loss, because what it reports has already happened.
 
 const (
-	protocolLosses = 6
-	actLoss        = "loss.accept"
+	protocolLosses      = 6
+	protocolFinalLosses = 7 // the removal of a node or of its token is checked even if the request has no loss ID
+	actLoss             = "loss.accept"
+	lossSeparator       = "," // see JoinLosses
 )
 
 var lossIDPattern = regexp.MustCompile(`^[0-9a-f]{12}-[0-9]{1,9}$`)
@@ -36,10 +36,17 @@ func checkLossID(id string) error {
 
 // lossRules say which losses a command may cause without a loss ID.
 type lossRules struct {
-	names   func(s *State, l loss) bool // reports whether the command's own fields name a loss
-	unasked bool                        // losses are checked only if the request has a loss ID
-	refused bool                        // every loss is refused, even with its ID
-	offline []string                    // nodes whose copies do not count
+	names     func(s *State, l loss) bool // reports whether the command's own fields name a loss
+	onlyFinal bool                        // a request without a loss ID may cause losses that a backup or escrow can restore
+	refused   bool                        // every loss is refused, even with its ID
+	offline   []string                    // nodes whose copies do not count
+
+	confirmed bool // the proposing node asks for the ID of the whole loss: see loss_confirm.go
+}
+
+// unnamed returns the losses that the command's own fields do not name.
+func (r lossRules) unnamed(s *State, losses []loss) []loss {
+	return slices.DeleteFunc(slices.Clone(losses), func(l loss) bool { return r.names != nil && r.names(s, l) })
 }
 
 // anyLoss is for a command that no loss may stop.
@@ -52,9 +59,15 @@ func AcceptLoss(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, lossKey{}, strings.ToLower(strings.TrimSpace(id)))
 }
 
-// AcceptedLoss returns the ID that AcceptLoss has put into ctx. It returns "" while a member is too old to read such an ID.
+func givenLoss(ctx context.Context) string {
+	id, _ := ctx.Value(lossKey{}).(string)
+	return id
+}
+
+// AcceptedLoss returns the ID that AcceptLoss has put into ctx. It returns "" while a member is too old to read such an ID. A log entry has
+// room for one, so of several it returns the first: CheckLoss chooses the right one.
 func AcceptedLoss(ctx context.Context, s *State) string {
-	if id, _ := ctx.Value(lossKey{}).(string); id != "" && s.Protocol() >= protocolLosses {
+	if id, _, _ := strings.Cut(givenLoss(ctx), lossSeparator); id != "" && s.Protocol() >= protocolLosses {
 		return id
 	}
 	return ""
@@ -62,6 +75,9 @@ func AcceptedLoss(ctx context.Context, s *State) string {
 
 // LossID returns the ID of the loss for which a command was refused, or "".
 func LossID(err error) string {
+	if r, ok := errors.AsType[*lossRefusal](err); ok {
+		return r.id
+	}
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Loss
 	}
@@ -80,19 +96,6 @@ func (s *State) LossWithNode(node string) (id string, indirect int) {
 	}
 	digest, final := summarizeLosses(losses)
 	return lossID(digest, final), indirect
-}
-
-// CheckRejoin checks a node that is about to give up its history after the time forked. It refuses if that would lose keys whose only
-// copies were put in escrow since then, unless ctx accepts the loss. It returns a description of an accepted loss for the audit log.
-func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) (accepted string, err error) {
-	after := s.scratchCopy()
-	after.Escrow.Keys = maps.Clone(s.Escrow.Keys)
-	maps.DeleteFunc(after.Escrow.Keys, func(_ string, e Escrowed) bool { return e.Time.After(forked) })
-	losses, err := s.checkLosses(after, new(DropEscrowed), Meta{Actor: actor, Loss: AcceptedLoss(ctx, s)})
-	if len(losses) > 0 {
-		_, accepted = describeLosses(losses)
-	}
-	return accepted, err
 }
 
 // summarizeLosses returns a digest of what is lost, and the number of losses that no backup or escrow can restore.
@@ -119,6 +122,15 @@ func summarizeLosses(losses []loss) (digest string, final int) {
 
 // lossID joins the results of summarizeLosses. They stay separate parts, so that an ID remains valid when a new backup lowers final.
 func lossID(digest string, final int) string { return digest + "-" + strconv.Itoa(final) }
+
+// coversLoss reports whether a given ID names the same keys as a needed one, and at least as many that nothing restores.
+func coversLoss(given, needed string) bool {
+	digest, most, _ := strings.Cut(given, "-")
+	neededDigest, final, _ := strings.Cut(needed, "-")
+	accepted, err := strconv.Atoi(most)
+	lost, _ := strconv.Atoi(final)
+	return err == nil && digest == neededDigest && lost <= accepted
+}
 
 // run applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
 func (s *State) run(before *State, cmd Command, m Meta) error {
@@ -148,26 +160,33 @@ func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
 	}
 
 	r := cmd.rules().loss
-	if r.unasked && m.Loss == "" {
+	if s.skipsLosses(r, m) {
 		return nil, nil
 	}
 
-	losses := slices.DeleteFunc(compareAvailability(s, after, r.offline), func(l loss) bool { return r.names != nil && r.names(s, l) })
-	if len(losses) == 0 {
-		return nil, nil
+	losses := r.unnamed(s, compareAvailability(s, after, r.offline))
+	if refusal := s.refuseUnless(m.Loss, losses, r, m.Actor); refusal != nil {
+		return nil, refusal
 	}
+	return losses, nil
+}
 
+// refuseUnless returns the refusal of losses, or nil if there are none or the given ID accepts them.
+func (s *State) refuseUnless(given string, losses []loss, r lossRules, actor Actor) *Error {
 	digest, final := summarizeLosses(losses)
-	named, number, _ := strings.Cut(m.Loss, "-")
-	if most, err := strconv.Atoi(number); err == nil && named == digest && final <= most && !r.refused {
-		return losses, nil
+	id := lossID(digest, final)
+	switch {
+	case len(losses) == 0:
+		return nil
+	case r.refused:
+		return refuseLosses(losses, s.hiddenFrom(actor))
+	case AcceptsLoss(given, id), given == "" && r.onlyFinal && final == 0:
+		return nil
 	}
 
-	refusal := refuseLosses(losses, s.hiddenFrom(m.Actor))
-	if !r.refused {
-		refusal.Loss = lossID(digest, final)
-	}
-	return nil, refusal
+	refusal := refuseLosses(losses, s.hiddenFrom(actor))
+	refusal.Loss = id
+	return refusal
 }
 
 // refuseLosses returns the refusal that describes the losses. It conceals the names of the slots in hidden, and of their keys.

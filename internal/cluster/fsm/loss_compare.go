@@ -90,11 +90,8 @@ func compareAvailability(before, after *State, offline []string) (losses []loss)
 			if is.copies(slot).tokens[node] == usable {
 				keys = maps.Keys(after.Keys[slot][node].Removing)
 			}
-			for fp := range keys {
-				if _, ordered := after.Destruction(slot, fp); !ordered {
-					key := inv.Keys[fp]
-					compare(slot, fp, cmp.Or(key.Label, key.ID), func(other string) bool { return was.copies(slot).sameKey(node, key, other) })
-				}
+			for key := range was.copies(slot).lastCopies(node, keys, is.copies(slot)) {
+				compare(slot, key.Fingerprint, cmp.Or(key.Label, key.ID), func(other string) bool { return was.copies(slot).sameKey(node, key, other) })
 			}
 		}
 	}

@@ -1,6 +1,50 @@
 package fsm
 
-// Before protocolLosses, the loss of custodians had a check of its own. It still applies while a member has an older protocol.
+import (
+	"context"
+	"slices"
+)
+
+// This file has what earlier protocols decide and record about losses. It still applies while a member has such a protocol.
+
+// skipsLosses reports whether a command is applied without a check for losses, as the removal of a node is before protocolFinalLosses.
+func (s *State) skipsLosses(r lossRules, m Meta) bool {
+	return r.onlyFinal && m.Loss == "" && s.Protocol() < protocolFinalLosses
+}
+
+// countLeftBehind returns, for the audit log, how many keys each of some nodes has that no other node has. Before protocolFinalLosses, that
+// includes keys with a destruction order, and unidentified keys on a token that another node sees.
+func (s *State) countLeftBehind(nodes []string) map[string]int {
+	counts := map[string]int{}
+	if s.Protocol() >= protocolFinalLosses {
+		for node, keys := range s.HeldOnlyBy(nodes) {
+			counts[node] = len(keys)
+		}
+		return counts
+	}
+
+	isCopy := func(h Held) bool { return s.Protocol() < protocolIdentified || h.Identified() }
+	for label, inventories := range s.Keys {
+		copies := s.Copies(label)
+		stays := map[string]bool{}
+		for node, inv := range inventories {
+			for fp, h := range inv.Keys {
+				if !slices.Contains(nodes, node) && isCopy(h) && (s.Protocol() < protocolLosses || copies.Usable(node, fp)) {
+					stays[fp] = true
+				}
+			}
+		}
+
+		for _, node := range nodes {
+			for fp, h := range inventories[node].Keys {
+				if !stays[fp] || !isCopy(h) {
+					counts[node]++
+				}
+			}
+		}
+	}
+	return counts
+}
 
 // keepsCustodians refuses a change of an account that leaves too few custodians, as protocols before protocolLosses do.
 func (s *State) keepsCustodians(before *State, account string) error {
@@ -15,4 +59,15 @@ func (s *State) keepsCustodians(before *State, account string) error {
 		}
 	}
 	return nil
+}
+
+// CheckLossForOlder is CheckLoss for the removal of a node, while apply does not check that. It first shows the command to the review.
+func (s *State) CheckLossForOlder(ctx context.Context, cmd *RemoveNode, actor Actor, node string) (context.Context, error) {
+	if s.Protocol() >= protocolFinalLosses {
+		return ctx, nil
+	}
+	if err := s.Review(ctx, cmd, actor); err != nil {
+		return ctx, err
+	}
+	return s.CheckLoss(ctx, cmd, actor, node)
 }

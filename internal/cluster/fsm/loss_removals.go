@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -11,15 +12,21 @@ import (
 
 // beginRemoval marks the copies that an act removes from the token of its node.
 func (s *State) beginRemoval(c *BeginAct, m Meta) {
-	if c.Act != keyRemoveHere || s.Protocol() < protocolLosses {
-		return
+	if c.Act == keyRemoveHere && s.Protocol() >= protocolLosses {
+		s.markRemoval(c, m.Node)
 	}
+}
+
+// markRemoval marks the keys of an act on a node, and reports whether the node lists any of them.
+func (s *State) markRemoval(c *BeginAct, node string) (listed bool) {
 	for _, k := range c.Keys.Items() {
-		if inv := s.Keys[c.Slot][m.Node]; inv.Keys[k.Fingerprint].Fingerprint != "" {
-			inv.Removing = with(inv.Removing, k.Fingerprint, c.ID)
-			s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+		if inv := s.Keys[c.Slot][node]; inv.Keys[k.Fingerprint].Fingerprint != "" {
+			inv.Removing = with(inv.Removing, k.Fingerprint, cmp.Or(c.ID, "preview")) // an act has no ID before it is proposed
+			s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+			listed = true
 		}
 	}
+	return listed
 }
 
 // settleRemovals forgets the removals whose result a node has reported: the key is gone, or it has survived the act.
@@ -31,7 +38,15 @@ func (i *Inventory) settleRemovals(c *ReportKeys) {
 
 // lossRules says which losses an act that removes a slot or a key names by its list of keys.
 func (c *BeginAct) lossRules(keys []string) lossRules {
-	return lossRules{offline: c.Offline.Items(), names: func(s *State, l loss) bool {
+	switch c.Act {
+	case ActRejoin, ActLeave:
+		return lossRules{confirmed: true, onlyFinal: c.Act == ActLeave}
+	case seatRemove, keyRemoveHere:
+	default:
+		return lossRules{}
+	}
+
+	return lossRules{confirmed: true, offline: c.Offline.Items(), names: func(s *State, l loss) bool {
 		// A list of MaxActKeys keys may be truncated, so it names all keys of the slot. A master escrow key in the list also names the
 		// keys in escrow for it, which the act's detail counts.
 		if c.Act == seatRemove {

@@ -16,7 +16,7 @@ func accepting(s *State, st step, id string) (*State, error) {
 }
 
 // playLosing is play for people who accept each loss.
-func playLosing(t *testing.T, s *State, steps ...step) *State {
+func playLosing(t testing.TB, s *State, steps ...step) *State {
 	t.Helper()
 	for _, st := range steps {
 		var err error

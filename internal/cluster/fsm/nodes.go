@@ -247,9 +247,10 @@ type RemoveNode struct {
 func (c *RemoveNode) Kind() string { return "node.remove" }
 
 func (c *RemoveNode) rules() rules {
-	e := effects{removes: seats{node: c.Node, all: true}, loss: lossRules{unasked: true}} // its HSM keeps the keys
-	if c.Stolen {                                                                         // its tokens are lost already, and its reports must not stop the removal
-		e.removes.all, e.loss = false, anyLoss
+	e := effects{removes: seats{node: c.Node, all: true}, loss: lossRules{onlyFinal: true, confirmed: true}}
+	if c.Stolen { // its tokens are lost already, and its reports must not stop the removal
+		e.removes.all = false
+		e.loss = anyLoss
 	}
 	return scriptable(ofNodes(c.Node), e)
 }
@@ -263,6 +264,10 @@ func (c *RemoveNode) describe() (string, string) {
 func (c *RemoveNode) validate() error { return checkName("node name", c.Node) }
 
 func (c *RemoveNode) apply(s *State, m Meta) error {
+	if left, was := s.FormerMember(c.Node); was && c.Stolen {
+		return s.stolen(left, m)
+	}
+
 	n, err := s.node(c.Node)
 	if err != nil {
 		return err

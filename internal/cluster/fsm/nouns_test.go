@@ -179,7 +179,7 @@ func TestRemoveNode(t *testing.T) {
 	if e := s.Audit[len(s.Audit)-2]; e.ActID != "act-3" || e.Result != Failed {
 		t.Errorf("the act on the node ended as %+v", e)
 	}
-	s = play(t, s, step{"node1", anna, &RemoveNode{Node: "node3"}})
+	s = playLosing(t, s, step{"node1", anna, &RemoveNode{Node: "node3"}})
 	_, err := try(t, s, step{"node1", anna, &RemoveNode{Node: "node1"}})
 	wantCode(t, err, Conflict)
 }

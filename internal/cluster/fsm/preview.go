@@ -69,9 +69,7 @@ func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now t
 	if err := cmd.apply(p.After, m); err != nil {
 		return p, err
 	}
-	if _, err := s.checkLosses(p.After, cmd, m); err != nil {
-		p.Loss = AsError(err)
-	}
+	p.Loss = s.lossToConfirm(cmd, m, nodes, p.After)
 
 	if act, begins := cmd.(*BeginAct); begins {
 		for _, node := range nodes {
@@ -103,6 +101,7 @@ func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now t
 
 // intend applies the expected result of an act to s, which must be a copy. The real State changes only when the node reports that result.
 func (c *BeginAct) intend(s *State, m Meta) {
+	s.giveUpEscrow(c)
 	slot := s.Slots[c.Slot]
 	seat, seated := slot.Seats[m.Node]
 	switch {

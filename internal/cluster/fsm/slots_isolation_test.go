@@ -112,7 +112,7 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 			t.Errorf("after %d steps, the view lacks what is not hidden", i)
 		}
 		if i < len(steps) {
-			s = play(t, s, steps[i])
+			s = playLosing(t, s, steps[i])
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestIsolationRefuses(t *testing.T) {
 		Permission: MaySynchronize,
 		Keys:       ListOf(ActKey{Fingerprint: "hidden-key"}),
 	}
-	removed := play(t, s, step{"node1", as("ida"), &RemoveSeat{Slot: "secret", Node: "node1"}})
+	removed := playLosing(t, s, step{"node1", as("ida"), &RemoveSeat{Slot: "secret", Node: "node1"}})
 	for _, cmd := range []Command{
 		&RemoveApp{Name: "ejbca"}, &PutApp{App: App{Name: "spy", Slots: []string{"secret"}, Restart: Restart{Kind: RestartNone}}},
 		&BeginAct{ID: "act-1", Act: "app.restart", Object: "app/ejbca", Permission: MayRestartApps},

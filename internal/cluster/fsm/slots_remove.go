@@ -65,7 +65,7 @@ type RemoveSeat struct {
 func (c *RemoveSeat) Kind() string { return seatRemove }
 
 func (c *RemoveSeat) rules() rules {
-	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}, loss: lossRules{unasked: true}})
+	return scriptable(ofSlot(c.Slot).on(c.Node), effects{removes: seats{slot: c.Slot, node: c.Node}, loss: lossRules{onlyFinal: true}})
 }
 
 func (c *RemoveSeat) describe() (string, string) {

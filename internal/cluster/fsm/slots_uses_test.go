@@ -227,7 +227,7 @@ func TestSlotsAreObeyed(t *testing.T) {
 								_, err := Next(s, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: Meta{Time: epoch, Node: node, Actor: who}, Command: cmd})
 								got := ""
 								tried++
-								if err != nil {
+								if err != nil && LossID(err) == "" { // a loss is checked after the rules of the slot
 									refused++
 									got = AsError(err).Reason
 								}

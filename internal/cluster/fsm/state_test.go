@@ -24,7 +24,7 @@ func TestStateRoundTrip(t *testing.T) {
 	s.Backup.After = &Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command
 	s.Backup.Code.Lock = []byte("lock")                                                                                                   // until cards open the keys
 	rememberAll(s)
-	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = StolenKey{Slot: "payments", Mode: Generated, Key: testHeld("key-2"), Escrow: true}
+	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = StolenKey{Slot: "payments", Mode: Generated, Key: testHeld("key-2"), Escrow: true, Former: true}
 	checklistAll(s)
 	formerAll(s)
 	escrowAll(s)

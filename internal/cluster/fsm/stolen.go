@@ -28,6 +28,7 @@ type StolenKey struct {
 	By    string    `json:"by,omitempty"`   // who did
 
 	Escrow bool `json:"escrow,omitempty" since:"4"` // the node had the master escrow key that opens it, and not the key itself
+	Former bool `json:"former,omitempty" since:"7"` // it may be on a token of the node that had left the slot
 }
 
 // Name is the place of the key in Stolen.Keys: one key can be in two slots.
@@ -105,6 +106,11 @@ func (s *State) stolen(n Node, m Meta) error {
 			r.Serials = append(r.Serials, seat.Serial)
 		}
 	}
+	for _, serial := range s.formerSerials(n.Name) {
+		if len(r.Serials) < maxStolenSerials && !slices.Contains(r.Serials, serial) {
+			r.Serials = append(r.Serials, serial)
+		}
+	}
 	exposed := s.Exposed(n.Name)
 	r.Held = len(exposed)
 	for _, k := range exposed[:min(len(exposed), maxStolenKeys)] {
@@ -118,10 +124,9 @@ func (s *State) stolen(n Node, m Meta) error {
 	return nil
 }
 
-// Exposed lists the keys that a thief gets with a node: those on its tokens, and then those in escrow that a master escrow key on
-// them opens. The Mode of a key in escrow is that of the token with the master escrow key.
+// Exposed lists the keys that a thief gets with a node: those on its tokens, those that may be on its removed tokens, and then those in
+// escrow that a master escrow key among them opens. The Mode of a key in escrow is that of the token with the master escrow key.
 func (s *State) Exposed(node string) (keys []StolenKey) {
-	masters := map[string]string{} // modes, by fingerprint
 	for _, label := range sorted(s.Slots) {
 		seat, ok := s.Slots[label].Seats[node]
 		if !ok {
@@ -130,19 +135,29 @@ func (s *State) Exposed(node string) (keys []StolenKey) {
 		held := s.Keys[label][node].Keys
 		for _, fp := range sorted(held) {
 			keys = append(keys, StolenKey{Slot: label, Mode: seat.Mode, Key: held[fp]})
-			if _, is := s.Escrow.Masters[fp]; is {
-				masters[fp] = seat.Mode
-			}
 		}
 	}
+
 	if s.Protocol() < protocolReusedNames {
 		return keys
 	}
+
+	keys = s.withFormerKeys(keys, node)
+	masters := map[string]string{} // modes, by fingerprint
+	listed := map[string]bool{}
+	for _, k := range keys {
+		listed[k.Name()] = true
+		if _, is := s.Escrow.Masters[k.Key.Fingerprint]; is {
+			masters[k.Key.Fingerprint] = k.Mode
+		}
+	}
+
 	for _, fp := range sorted(s.Escrow.Keys) {
 		e := s.Escrow.Keys[fp]
 		mode, opens := masters[e.Master]
-		if _, listed := s.Keys[e.Slot][node].Keys[fp]; opens && !listed {
-			keys = append(keys, StolenKey{Slot: e.Slot, Mode: mode, Key: Held{Fingerprint: fp, Label: e.Label, Type: e.Type}, Escrow: true})
+		k := StolenKey{Slot: e.Slot, Mode: mode, Key: Held{Fingerprint: fp, Label: e.Label, Type: e.Type}, Escrow: true}
+		if opens && !listed[k.Name()] {
+			keys = append(keys, k)
 		}
 	}
 	return keys

@@ -145,7 +145,10 @@ func (w *world) returnNode(t target) error {
 	}
 
 	w.note("%s$ keyferry cluster leave", m.name)
-	if err := w.eventually(func() error { _, err := w.run(m, "", "cluster", "leave"); return err }); err != nil {
+	if err := w.eventually(func() error {
+		_, err := w.accepting([]string{"cluster", "leave"}, func(args []string) (string, error) { return w.run(m, "", args...) })
+		return err
+	}); err != nil {
 		return err // it may know the address of no member
 	}
 	if err := w.restart("stop", m); err != nil {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -41,6 +42,7 @@ type record struct {
 	Members           []fsm.Node
 	Complete, Leaving bool
 	Restoring         *struct{}
+	Removed           time.Time
 }
 
 // member reports whether the node has finished joining a cluster, and is neither leaving it nor being restored. r may be nil.
@@ -58,6 +60,8 @@ type inspector struct {
 func Inspect(dir string) (Report, error) {
 	in := inspector{Report: Report{Dir: dir}, packages: map[string]int64{}}
 	in.store()
+	in.outside = !in.rec.member()
+	in.removed = in.rec.member() && !in.rec.Removed.IsZero()
 	in.key()
 	in.cluster()
 	in.notes()

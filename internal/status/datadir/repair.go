@@ -38,6 +38,11 @@ func (r Report) Plan(scope Scope) (Plan, error) {
 	switch lost := r.Err(Lost); {
 	case r.InUse:
 		return p, fmt.Errorf("the daemon uses %s: stop it first", r.Dir)
+	case scope == StartOver && lost == nil && !r.rejoining && r.outside:
+		return p, errors.New(`this node belongs to no cluster, so it need not start over. Start the daemon, and run "keyferry init", "keyferry join" ` +
+			`or "keyferry cluster restore"`)
+	case scope == StartOver && lost == nil && !r.rejoining && r.removed:
+		return p, errors.New(`this node has lost nothing, and was removed from its cluster. Start the daemon, and run "keyferry cluster leave"`)
 	case scope == StartOver && lost == nil && !r.rejoining && r.Alone:
 		return p, errors.New("this node has lost nothing, and is the only one of its cluster. " +
 			`If the cluster was created by mistake and has no keys, start the daemon and run "keyferry cluster leave": the node then starts as a new one`)

@@ -37,6 +37,8 @@ type Report struct {
 
 	identityLost bool // the store or the node key is lost
 	rejoining    bool // the node has no state of its own, and has not caught up
+	outside      bool // the node belongs to no cluster
+	removed      bool // it knows that its cluster has removed it
 }
 
 // Err returns the findings of a grade and worse as one error, or nil.

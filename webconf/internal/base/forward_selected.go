@@ -43,13 +43,7 @@ func (r Route) run(c *Call) error {
 		}
 	}
 
-	nodes = guess.HereFirst(nodes, here)
-	if r.ask != nil {
-		if asked, err := r.ask(c, nodes); asked {
-			return err
-		}
-	}
-	return r.runOn(c, nodes)
+	return r.runOn(c, guess.HereFirst(nodes, here))
 }
 
 // runOn sends the form to each of the nodes in turn, and answers the browser.

@@ -18,7 +18,6 @@ type Route struct {
 
 	forwarded bool           // see Forwardable
 	selection selectableForm // see Selectable
-	ask       question       // see AskFirst
 	exemption string         // see Unreviewed
 	prepares  bool           // see Prepares
 }
@@ -35,9 +34,6 @@ type selectableForm struct {
 	title string   // of its results; the label of the slot follows
 	plain []string // its fields that are not secret, and are filled in again
 }
-
-// A question may answer a form with a page about all selected nodes, and reports whether it has done so.
-type question func(c *Call, nodes []string) (asked bool, err error)
 
 // Get returns the route of a page or a file.
 func Get(path string, permission fsm.Permission, handle func(*Call) error) Route {
@@ -73,12 +69,6 @@ func (r Route) Forwardable() Route {
 func (r Route) Selectable(title string, plain ...string) Route {
 	r.selection = selectableForm{title: title, plain: plain}
 	return r.Forwardable()
-}
-
-// AskFirst lets a selectable form answer with a question about all selected nodes, before it acts on any.
-func (r Route) AskFirst(ask question) Route {
-	r.ask = ask
-	return r
 }
 
 // Unreviewed exempts a form from the review of consequences, for a reason. A loss is still refused until the user accepts its ID.

@@ -190,21 +190,22 @@ func renameConflicting(c *base.Call) error {
 	})
 }
 
-// removeConflicting removes the key of this node, once its name was typed.
+// removeConflicting removes the key of this node. The form repeats its name, because a script gets no review.
 func removeConflicting(c *base.Call) error {
 	return settleConflict(c, "remove", func(v ConflictView, f *base.Form) error {
 		if f.Text("name") != strings.TrimSpace(v.Mine.Name) {
-			f.Fail("name", "To confirm, type the name %s. The key is then removed from %s.", v.Mine.Name, v.Node)
-		}
-		if v.Mine.Alone && !f.Has("last", "yes") {
-			f.Fail("last", "No other node holds the key. Confirm that it may be lost, or rename it instead.")
-		}
-		if !f.OK() {
+			f.Fail("", "The form must have the name of the key: %s.", v.Mine.Name)
 			return nil
 		}
-		err := c.Member.Keys.RemoveHere(c.Request().Context(), c.Actor, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name, f.Has("last", "yes"))
-		if err != nil {
-			return f.Blame("name", err)
+
+		ctx := c.Request().Context()
+		if c.Review.Wanted {
+			ctx = fsm.AcceptNoLoss(ctx)
+		}
+
+		last := f.Has("last", "yes") && !c.Review.Wanted // only for scripts
+		if err := c.Member.Keys.RemoveHere(ctx, c.Actor, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name, last); err != nil {
+			return f.Blame("", err)
 		}
 		return c.Done(paths.Key(v.Slot, v.Theirs().Key.Fingerprint), fmt.Sprintf("The other key with the name %s has been removed from %s.", v.Mine.Name, v.Node))
 	})

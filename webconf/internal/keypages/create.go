@@ -22,9 +22,8 @@ type createKeyView struct {
 	issuing.Offer               // of the slot in the address
 	Types         []base.Choice // that the HSMs of the slots can create
 	PIVSlots      []base.Choice
-	Replace       *issuing.PIVSlot // that was chosen, and is not free
-	Advice        string           // which type to choose
-	Warned        bool             // the chosen type has a warning, which the user must accept
+	Advice        string // which type to choose
+	Warned        bool   // the chosen type has a warning, which the user must accept
 }
 
 func newKeyPage(c *base.Call) error {
@@ -93,9 +92,6 @@ func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base
 	}
 
 	v.Warned = f.Error("anyway") != "" || f.Value("anyway") != ""
-	if taken, is := errors.AsType[*issuing.ReplaceError](f.Cause()); is {
-		v.Replace = &taken.PIVSlot
-	}
 	return k.page("newkey", "Create key", f, v)
 }
 
@@ -143,7 +139,12 @@ func createKey(c *base.Call) error {
 		return c.ShowAgain(f, "anyway", acts.Refuse("%s", warning), showNewKey)
 	}
 
-	made, err := c.Member.Issuing.CreateWith(c.Request().Context(), c.Actor, slot, n, d)
+	ctx := c.Request().Context()
+	if c.Review.Wanted && d.PIVSlot != "" { // the review says what the new key overwrites
+		ctx = fsm.AcceptNoLoss(ctx)
+	}
+
+	made, err := c.Member.Issuing.CreateWith(ctx, c.Actor, slot, n, d)
 	if err != nil {
 		return c.ShowAgain(f, newKeyField(err, d), err, showNewKey)
 	}

@@ -9,7 +9,6 @@ import (
 type LeaveView struct {
 	Node, Cluster string
 	Obstacle      string // why the node cannot leave; empty if it can
-	Slots         bool   // the node has some
 	Done          bool
 }
 
@@ -17,7 +16,7 @@ type LeaveView struct {
 func leavePage(c *base.Call) error { return showLeave(c, base.NewForm("leave", nil)) }
 
 func showLeave(c *base.Call, f *base.Form) error {
-	v := LeaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Slots: len(c.Member.Slots.Here()) > 0}
+	v := LeaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name}
 	if err := c.Member.CheckDissolve(c.Request().Context()); acts.IsRefusal(err) {
 		v.Obstacle = err.Error()
 	} else if err != nil {
@@ -29,10 +28,14 @@ func showLeave(c *base.Call, f *base.Form) error {
 // leaveCluster answers with a page instead of a redirect, because the console starts again with another certificate.
 func leaveCluster(c *base.Call) error {
 	v := LeaveView{Node: c.Member.Name(), Cluster: c.Member.State().Cluster.Name, Done: true}
-	return c.ConfirmByName("leave", v.Cluster, "Type %s to confirm.", showLeave, func(*base.Form) error {
-		if err := c.Member.Dissolve(c.Request().Context(), c.Actor); err != nil {
-			return err
-		}
-		return c.Show(base.Page{Name: "leave", Title: v.Node + " has left its cluster", Nav: "/cluster", Data: v})
-	})
+	f := c.ReadForm("leave")
+	if f.Text("name") != v.Cluster { // a script gets no review
+		f.Fail("", "The form must have the name of the cluster: %s.", v.Cluster)
+		return showLeave(c, f)
+	}
+
+	if err := c.Member.Dissolve(c.Request().Context(), c.Actor); err != nil {
+		return c.ShowAgain(f, "", err, showLeave)
+	}
+	return c.Show(base.Page{Name: "leave", Title: v.Node + " has left its cluster", Nav: "/cluster", Data: v})
 }

@@ -60,7 +60,8 @@ func forceRule(c *base.Call) error {
 	if err != nil {
 		return c.ShowAgain(f, "sentence", err, showRecover)
 	}
-	return c.Done("/cluster", fmt.Sprintf("%s now continues alone. %s left behind. Invite new nodes soon, so that it does not stay the only one.", made.Node, sentencePart(made)))
+	return c.Done("/cluster", fmt.Sprintf("%s now continues alone. %s left behind. Invite new nodes soon, "+
+		"and shut out any that was stolen with “keyferry nodes remove NODE --stolen”.", made.Node, sentencePart(made)))
 }
 
 // sentencePart says how many nodes were left.

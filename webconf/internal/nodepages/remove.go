@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -15,11 +14,10 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
+// A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds. The review states the consequences.
 type nodeRemoval struct {
 	name  string // the name of its form, and the segment of its path
 	title string
-	ask   string                                             // the message that asks the user to type the node's name
 	help  string                                             // as base.Page.Guide
 	guide func(*situation.Situation, *nodeRemovalView)       // fills in the texts and steps of the page
 	act   func(c *base.Call, node string, giveUp bool) error // removes the node; for giveUp, see nodeRemovalView.GiveUp
@@ -27,13 +25,13 @@ type nodeRemoval struct {
 
 var (
 	// ReplacingRemoval combines the first two steps: it removes the broken node, and creates an invitation for its name.
-	ReplacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.",
+	ReplacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s",
 		guide: guideReplacing, help: "change-nodes#replace-a-broken-node",
 		act: func(c *base.Call, node string, giveUp bool) error {
 			made, err := c.Member.Replace(c.Request().Context(), c.Actor, node, giveUp, api.ReplacementTime)
 			return showInvited(c, made, err)
 		}}
-	PlainRemoval = &nodeRemoval{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.",
+	PlainRemoval = &nodeRemoval{name: "remove", title: "Remove %s",
 		guide: guideRemoving, help: "change-nodes#remove-a-node",
 		act: func(c *base.Call, node string, giveUp bool) error {
 			if err := c.Member.Remove(c.Request().Context(), c.Actor, node, giveUp); err != nil {
@@ -41,7 +39,7 @@ var (
 			}
 			return c.Done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
 		}}
-	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.",
+	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen",
 		guide: guideStolen, help: "stolen-node",
 		act: func(c *base.Call, node string, _ bool) error {
 			if err := c.Member.DeclareStolen(c.Request().Context(), c.Actor, node); err != nil {
@@ -64,15 +62,11 @@ type nodeRemovalView struct {
 	Form  string // its name
 	Path  string // of the form
 
-	Fallbacks []string // how to restore the keys that only this node has
-
 	About   string
 	Instead *alternative // the other kind of removal
-	Still   string       // advice on how to save the keys that only this node has
-	Happens []string     // what happens when the button is pressed
 	Button  string       // empty if the node cannot be removed now
 	Cannot  string       // the reason for that, if Steps do not give it
-	GiveUp  bool         // custodians share the code of one of its tokens, so the user must confirm that its keys are lost
+	GiveUp  bool         // custodians share the code of one of its tokens, which the review gives up
 	Steps   []step
 }
 
@@ -94,38 +88,53 @@ func (d *nodeRemoval) show(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	if !t.Member && d != ReplacingRemoval {
+	_, leftBehind := c.Member.State().FormerMember(t.Node)
+	if !t.Member && d != ReplacingRemoval && (d != StolenRemoval || !leftBehind) {
 		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
 	return c.Show(d.PageOf(c.Await(), t, f))
 }
 
-// PageOf returns the form of this kind of removal, with what the cluster would lose.
+// PageOf returns the form of this kind of removal, with what the node holds.
 func (d *nodeRemoval) PageOf(s *situation.Situation, t coverage.Theft, f *base.Form) base.Page {
 	v := &nodeRemovalView{Theft: t, Title: fmt.Sprintf(d.title, t.Node), Form: d.name, Path: nodeRemovalPath(d.name, t.Node)}
 	if n, ok := s.State.Nodes[t.Node]; ok {
 		v.Mark = words.MemberMark(n, s.Seen[t.Node])
 	}
-	v.Fallbacks = catalog.Sentences(catalog.OnlyOn(s.State, t.Node))
 	d.guide(s, v)
 	return base.Page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }
 
-// submit removes the node. The user must type its name, because this cannot be undone.
+// submit removes the node. The form repeats its name, because a script gets no review.
 func (d *nodeRemoval) submit(c *base.Call) error {
 	name := c.Param("node")
-	return c.ConfirmByName(d.name, name, d.ask, d.show, func(f *base.Form) error { return d.act(c, name, f.Text("giveup") != "") })
+	f := c.ReadForm(d.name)
+	if f.Text("name") != name {
+		f.Fail("", "The form must have the name of the node: %s.", name)
+		return d.show(c, f)
+	}
+
+	if err := d.act(c, name, f.Text("giveup") != ""); err != nil {
+		return c.ShowAgain(f, "", err, d.show)
+	}
+	return nil
+}
+
+// lastCopiesOf returns those keys of a node that no other node has.
+func lastCopiesOf(s *fsm.State, t coverage.Theft) []coverage.TheftKey {
+	last := map[string]bool{}
+	for _, k := range s.HeldOnlyBy([]string{t.Node})[t.Node] {
+		last[k.Name()] = true
+	}
+	return slices.DeleteFunc(slices.Clone(t.Held), func(k coverage.TheftKey) bool { return !last[k.Name] })
 }
 
 func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "For a node that is no longer needed."
-	v.Still = "Synchronize its keys first."
-	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
+	v.Held = lastCopiesOf(s.State, v.Theft)
 	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
-	v.Happens = []string{"The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
-		"Its vote, its tokens in slots and the trust in it are removed.", "Its HSM and the keys in it are not changed."}
-	v.Button = "Remove node"
+	v.Button = "Review removal"
 	if v.Node == s.Node {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node to remove it."
 	}
@@ -133,18 +142,14 @@ func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
 
 func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "Replace a permanently broken node with a new machine under the same name."
-	v.Still = "If the HSM still works, start the node again and synchronize its keys first."
-	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
-	if v.Member {
+	v.Held = lastCopiesOf(s.State, v.Theft)
+	if _, leftBehind := s.State.FormerMember(v.Node); v.Member || leftBehind {
 		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	}
 
 	if v.Member && !v.Answers {
-		v.Button = "Remove node and create invitation"
+		v.Button = "Review replacement"
 		v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
-		v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, even if it comes back.",
-			"Its vote and its tokens in slots are removed from the cluster.",
-			"You get an invitation for a new machine under the same name, valid for one day."}
 	}
 	v.Steps = replacingSteps(s, v)
 }
@@ -182,7 +187,8 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 		return ok && p != coverage.Present && p != coverage.Unknown
 	})
 
-	remove := step{Do: "Remove " + v.Node + ".", Text: "The button above does this and the next step."}
+	remove := step{Do: "Remove " + v.Node + ".",
+		Text: "The button above does this and the next step. If its HSM still works, first copy the keys that only it has."}
 	switch {
 	case !v.Member:
 		remove = step{Do: remove.Do, Text: "The cluster has no node with this name.", Done: true}
@@ -196,7 +202,7 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 	invite := step{Do: "Invite " + v.Node + ".", Done: entered || invited}
 	switch {
 	case !invite.Done && v.Member:
-		invite.Text = "You get the invitation when you remove the node."
+		invite.Text = "You get the invitation when you remove the node. It is valid for one day."
 	case !invite.Done:
 		invite.Text = "Create an invitation for the same name."
 		invite.Link = "Add node"
@@ -246,22 +252,6 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node of the cluster."
 	}
 
-	packages := "There are no pending packages."
-	invites := "There are no open invitations."
-	if n := v.Packages; n > 0 {
-		packages = fmt.Sprintf("%s from it or for it %s withdrawn.", words.Plural(n, "package"), words.Are(n))
-	}
-	if n := v.Invites; n > 0 {
-		invites = fmt.Sprintf("%s %s withdrawn, because their codes may have been seen on %s.", words.Plural(n, "open invitation"), words.Are(n), v.Node)
-	}
-
-	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, " +
-		"and people who are logged in on it cannot change anything.",
-		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
-		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
-		"All client secrets and enrollment codes end, too. Those programs cannot sign until you add them again.",
-		"Its identity keys and tokens are blocked, whatever name they use.", "Authentication codes of its tokens that custodians share can no longer be used.",
-		"The list of its keys is kept until each key is marked as resolved."}
 	codes, known := storedCodes[v.Protector]
 	if !known {
 		codes = "Anyone who has the machine or its disk may be able to activate slots in generated mode."

@@ -32,8 +32,7 @@ func clusterRoutes() []base.Route {
 		base.Get("/cluster/replace/:node", fsm.MayView, ReplacingRemoval.page),
 		base.Post("/cluster/replace/:node", fsm.MayManageNodes, ReplacingRemoval.submit),
 		base.Get("/cluster/stolen/:node", fsm.MayView, StolenRemoval.page),
-		base.Post("/cluster/stolen/:node", fsm.MayManageNodes, StolenRemoval.submit).
-			Unreviewed("nothing may delay shutting out a stolen node"),
+		base.Post("/cluster/stolen/:node", fsm.MayManageNodes, StolenRemoval.submit),
 
 		base.Get("/cluster/settings", fsm.MayView, settingsPage),
 		base.Post("/cluster/settings", fsm.MayManageNodes, saveSettings),

@@ -126,33 +126,12 @@ func requestHandOver(c *base.Call, k custody.Card) error {
 	return cardprompt.Redirect(c, a)
 }
 
-func removeCardDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
+func removeCardDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
 	if k.Custodian == "" {
 		return base.Dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
 	}
-
-	d := base.Dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Remove card", Danger: true,
-		Text: []string{fmt.Sprintf("The card no longer gives the shares of %s. If it is found, %[1]s can register it again.", k.Custodian)}}
-	if len(k.Slots) > 0 {
-		d.Text = append(d.Text, "A security officer then has to give "+words.And(k.Slots)+" a new authentication code, which makes the card useless.")
-	}
-	if k.Backups {
-		d.Text = append(d.Text, "The card also opens the keys in backups until a security officer replaces it there.")
-	}
-
-	// Find the slots that could no longer be activated without this card: the custodian can give the share now, has it on no other card, and
-	// the slot has no more usable shares than its threshold.
-	var locked []string
-	for _, share := range s.SharesOn(k.Point) {
-		if s.Holds(share.Slot, k.Custodian, share.Split) == nil && len(s.CardsOf(share.Share)) == 1 && s.Live(share.Slot, share.Split) <= share.Split.Threshold {
-			locked = slices.Compact(append(locked, share.Slot))
-		}
-	}
-
-	if len(locked) > 0 {
-		d.Warning = "Too few custodians are left to activate " + words.And(locked) + ". Copy the keys elsewhere before it closes."
-	}
-	return d, nil
+	return base.Dialog{Title: "Remove a lost card", Guide: "smart-cards#replace-a-lost-card", Button: "Review removal",
+		Text: []string{fmt.Sprintf("Remove this card of %s if it is lost or stolen. The next page shows the consequences.", k.Custodian)}}, nil
 }
 
 func removeCustodianCard(c *base.Call, k custody.Card) error {

@@ -1,12 +1,14 @@
 package slotpages
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -15,24 +17,31 @@ func offerRemove(_ situation.Token, all situation.Tokens) base.NodeOffer {
 	return base.NodeOffer{Selected: len(all) == 1}
 }
 
+// OnlyOn names the keys of a token that no other node has.
+func (SlotActionView) OnlyOn(l slots.Leaving) string {
+	var names []string
+	for _, k := range l.Alone {
+		names = append(names, cmp.Or(k.Label, "ID "+k.ID))
+	}
+	return text.Some(names, mostKeyNames)
+}
+
+const mostKeyNames = 20
+
 // Leaving returns the selected nodes.
 func (v SlotActionView) Leaving() situation.SomeNodes { return v.selected() }
 
-// Ends reports whether no node has the slot afterwards.
-func (v SlotActionView) Ends() bool { return len(v.Leavings) == len(v.Tokens) }
-
-// Losses returns what is lost when all selected nodes have removed the slot, and how to restore it.
-func (v SlotActionView) Losses() []string { return slots.Losses(v.Leavings) }
-
-// removeSlot removes a slot from this node. If anything is lost with it, the user must have confirmed that.
+// removeSlot removes a slot from this node. The field "confirm" covers no key: only the ID of the loss in the review does.
 func removeSlot(c *base.Call) error {
 	label := c.Param("label")
 	f := c.ReadForm("remove")
-	l, err := c.Member.Slots.Remove(c.Request().Context(), c.Actor, label, f.Text("confirm") != "")
-	switch {
-	case f.MarkUnconfirmed(err):
-		return showSlotAction("remove")(c, f)
-	case err != nil:
+	ctx := c.Request().Context()
+	if f.Text("confirm") != "" {
+		ctx = fsm.AcceptNoLoss(ctx)
+	}
+
+	l, err := c.Member.Slots.Remove(ctx, c.Actor, label, false)
+	if err != nil {
 		return c.ShowAgain(f, "", err, showSlotAction("remove"))
 	}
 	return c.Done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s",
@@ -102,16 +111,13 @@ func (removedSlot) TokenGuards(t slots.RemovedToken) string {
 type ForgetView struct {
 	Label   string
 	Removed []removedSlot
-	Keys    []string // that only the removed tokens have
-	Copies  []string // of the keys, which remain
 }
 
 func forgetPage(c *base.Call) error { return showForget(c, base.NewForm("forget", nil)) }
 
 func showForget(c *base.Call, f *base.Form) error {
 	label := c.Param("label")
-	list := c.Member.Slots.Removed(label)
-	v := ForgetView{label, RemovedSlots(c.Glance(), list), slots.KeysAlone(list), slots.Copies(list)}
+	v := ForgetView{label, RemovedSlots(c.Glance(), c.Member.Slots.Removed(label))}
 	if len(v.Removed) == 0 {
 		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}
@@ -120,20 +126,14 @@ func showForget(c *base.Call, f *base.Form) error {
 
 func forgetSlot(c *base.Call) error {
 	label := c.Param("label")
-	return c.ConfirmByName("forget", label, "To forget the protections, type the label of the slot: %s.", showForget, func(*base.Form) error {
-		if _, err := c.Member.Slots.Forget(c.Request().Context(), c.Actor, label, true); err != nil {
-			return err
-		}
-		return c.Done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))
-	})
-}
-
-// askBeforeRemoval asks the user to confirm what the selected nodes lose together, before any of them removes the slot. Otherwise only the
-// last node would ask, because until then another node still has the keys.
-func askBeforeRemoval(c *base.Call, nodes []string) (asked bool, err error) {
-	f := c.ReadForm("remove")
-	if f.Text("confirm") != "" || !f.MarkUnconfirmed(slots.Unconfirmed(c.Member.Slots.Preview(c.Request().Context(), c.Param("label"), nodes)...)) {
-		return false, nil
+	f := c.ReadForm("forget")
+	if f.Text("name") != label { // a script gets no review
+		f.Fail("", "To forget the protections, the form must have the label of the slot: %s.", label)
+		return showForget(c, f)
 	}
-	return true, showSlotAction("remove")(c, f)
+
+	if _, err := c.Member.Slots.Forget(c.Request().Context(), c.Actor, label, true); err != nil {
+		return c.ShowAgain(f, "", err, showForget)
+	}
+	return c.Done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))
 }

@@ -30,9 +30,7 @@ func slotRoutes() []base.Route {
 		base.Post("/slots/:label/test", fsm.MayManageSlots, testSlot).Selectable("Test slot"),
 
 		base.Get("/slots/:label/remove", fsm.MayManageSlots, slotActionPage("remove")).Forwardable(),
-		base.Post("/slots/:label/remove", fsm.MayManageSlots, removeSlot).
-			Selectable("Remove slot").
-			AskFirst(askBeforeRemoval),
+		base.Post("/slots/:label/remove", fsm.MayManageSlots, removeSlot).Selectable("Remove slot"),
 		base.Get("/slots/:label/forget", fsm.MayManageCodes, forgetPage).Forwardable(),
 		base.Post("/slots/:label/forget", fsm.MayManageCodes, forgetSlot).Forwardable(),
 

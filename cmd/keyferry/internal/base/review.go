@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
@@ -103,7 +104,7 @@ func flagFor(c *cobra.Command, field string) string {
 	return ""
 }
 
-// RequireAnswer is for a command that a script may run only with --yes. Without it, the next call that changes something asks even if the
+// RequireAnswer is for a command that a script may run only with --yes, or with the ID of its loss. Without them, the next call that changes something asks even if the
 // output is no terminal. If nobody can be asked, the refusal has the consequences.
 func (a *App) RequireAnswer(yes bool) {
 	if !yes {
@@ -159,12 +160,17 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 	case v.DryRun:
 		v.result = &r
 		v.stopped = errDryRun
+	case v.required && !a.IsWatched() && r.Loss != "" && fsm.AcceptsLoss(a.Loss, r.Loss): // the ID confirms more exactly than --yes
+		v.required = false
 	case v.required, v.question != "", r.Asks() && (changed || r.Digest+r.Loss != v.seen):
 		v.stopped = a.confirmReview(r, changed)
 	}
 
 	// With --node, the first review of an actual change covers all nodes, so later calls do not ask again.
 	v.Ask = r.Action == "" || len(v.nodes) == 0
+	if len(v.nodes) > 1 { // its ID is for the loss on all of them
+		a.Loss = cmp.Or(r.Loss, a.Loss)
+	}
 	return api.Consent{Digest: cmp.Or(r.Digest, noDigest), Loss: r.Loss, AlsoOn: v.nodes}, v.stopped
 }
 
@@ -178,7 +184,7 @@ func (a *App) confirmReview(r review.Review, changed bool) error {
 	if !a.IsTerminal() {
 		flags := "--yes"
 		if r.Loss != "" {
-			flags += " --accept-loss " + Printable(r.Loss)
+			flags = "--accept-loss " + Printable(r.Loss)
 		}
 		return a.askToGoOn(cmp.Or(Printable(r.Paragraph()), question, "This needs a confirmation."), flags)
 	}

@@ -34,7 +34,8 @@ If the HSM's self-test shows that such a key will not leave it, the command warn
 With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
-from the terminal or from standard input, and is not stored.`,
+from the terminal or from standard input, and is not stored. If the PIV slot is not free, a script
+is refused, and repeats the command with --accept-loss and the ID from the refusal.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Slot = args[0]
@@ -64,6 +65,7 @@ from the terminal or from standard input, and is not stored.`,
 	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "create a key that Keyferry can neither copy nor back up")
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
+	c.Flags().Lookup("replace").Hidden = true // kept for scripts
 	return c
 }
 
@@ -137,7 +139,7 @@ func warnOfBlocked(ctx context.Context, a *base.App, made issuing.Created) {
 	}
 }
 
-// preparePIVSlot asks before a PIV slot is overwritten, and then for the management key.
+// preparePIVSlot asks for the management key. replace confirms for a script that whatever is in the PIV slot is destroyed.
 func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest, replace bool) error {
 	offer, err := api.GetKeyOffer.Call(ctx, a.Client(), q.SlotRef)
 	if err != nil {
@@ -149,12 +151,9 @@ func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest, r
 		return nil // the node reports the error
 	}
 
-	place := offer.PIVSlots[at]
-	q.Replaces = place.Replaces
-	if place.Replaces != "" && !replace {
-		if err := a.Agree(place.Warning()+". Replace it?", "--replace"); err != nil {
-			return err
-		}
+	a.ConfirmByReview()
+	if replace && !a.Review.Ask {
+		q.Replaces = offer.PIVSlots[at].Replaces
 	}
 	q.ManagementKey, err = a.AskManagementKey()
 	return err

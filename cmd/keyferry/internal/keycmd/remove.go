@@ -17,26 +17,31 @@ func keysRemove(a *base.App) *cobra.Command {
 		Use:        "remove SLOT KEY --confirm NAME",
 		Short:      "Remove a key from this node's token",
 		SuggestFor: []string{"delete", "rm"},
-		Long: `Remove a key from this node's token, with its public key and certificates. Confirm by repeating
-its label, or its ID if it has no label, with --confirm.
+		Long: `Remove a key from this node's token, with its public key and certificates. A script confirms
+that by repeating its label, or its ID if it has no label, with --confirm.
 
 Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry sync
-restore"). Nodes that see the same token lose it, too. The last copy in the cluster is removed
-only with --last-copy; without it, the command says whether a backup or escrow has the key.
+restore"). Nodes that see the same token lose it, too. For the last copy in the cluster, a script
+is refused, and repeats the command with --accept-loss and the ID from the refusal.
 Copies on offline nodes and failed tokens do not count, nor do those that are being removed.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if confirm == "" {
+			a.ConfirmByReview()
+			if confirm == "" && a.Loss == "" {
 				return errors.New("nothing was removed: repeat the label of the key with --confirm")
 			}
+
 			var before api.GetKeyResponse
 			if last {
 				before = lookupKey(c.Context(), a, base.KeyRef(args))
 			}
-			done, err := api.RemoveKey.Call(c.Context(), a.Client(), api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm, Last: last})
+
+			q := api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm, Last: last && !a.Review.Ask}
+			done, err := api.RemoveKey.Call(c.Context(), a.Client(), q)
 			if err != nil {
-				return base.SuggestFlag(err, "last", "--last-copy")
+				return base.SuggestFlag(err, "last", "--last-copy") // only an older node refuses without an ID
 			}
+
 			a.Result = done
 			fmt.Fprintf(a.Out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
 			if before.BackedUp.Status != "" {
@@ -47,5 +52,6 @@ Copies on offline nodes and failed tokens do not count, nor do those that are be
 	}
 	c.Flags().StringVar(&confirm, "confirm", "", "the `label` or ID of the key, repeated")
 	c.Flags().BoolVar(&last, "last-copy", false, "remove it although no other node has it: only a backup or escrow can bring it back")
+	c.Flags().Lookup("last-copy").Hidden = true // kept for scripts
 	return c
 }

@@ -22,7 +22,9 @@ func clusterLeave(a *base.App) *cobra.Command {
 		Short: "Prepare a removed node to join again, or undo a cluster that was created by mistake",
 		Long: `Prepare this node, which was removed from its cluster or left behind, to join again. It forgets
 the cluster at its next start, but keeps its tokens and their authentication codes. Then restart its daemon and
-join with a new invitation: "keyferry join".
+join with a new invitation: "keyferry join". If a key is only in escrow, and no node confirms that
+the cluster has that copy, a script is refused, and repeats the command with --accept-loss and the
+ID from the refusal.
 
 The only node of a cluster without keys can leave it too, for example after "keyferry init" by
 mistake. Its slots must be active, so that it can list their tokens. The cluster ends, and the node
@@ -40,11 +42,7 @@ starts as a new one, which can restore, join or create a cluster. No token is de
 
 			alone := len(status.Nodes) == 1 && status.Removed.IsZero()
 			if alone && a.IsTerminal() {
-				question := fmt.Sprintf("%s is the only node of cluster %q. If that has no keys, it ends with its accounts and settings.",
-					status.Node, status.Cluster.Name)
-				if err := a.Confirm(yes, question); err != nil {
-					return err
-				}
+				a.RequireAnswer(yes)
 			}
 
 			if _, err := api.LeaveCluster.Call(c.Context(), a.Client(), api.None{}); err != nil {

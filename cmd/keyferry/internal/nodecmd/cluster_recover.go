@@ -60,6 +60,7 @@ docs/guides/lost-quorum.md.`,
 					row("Left behind", l.Node)
 				}
 				row("Next", "invite new nodes soon, with \"keyferry nodes invite\"")
+				row("", "if a node was stolen, shut it out now: \"keyferry nodes remove NODE --stolen\"")
 				row("", "resume or remove the clients, which are suspended: \"keyferry clients\"")
 				row("", "check the accounts, the recovery code and the cards, since this node may have missed changes: \"keyferry backup checklist\"")
 			})

@@ -32,9 +32,7 @@ them before you restart any. More in docs/guides/machines.md.`,
 				if err := a.PrintTable(func(row func(...any)) { splitRows(s, row) }); err != nil {
 					return err
 				}
-				if err := a.Confirm(yes, fmt.Sprintf("Replace the data of %s with that of %s?", s.Node, words.And(s.Others))); err != nil {
-					return err
-				}
+				a.RequireAnswer(yes)
 			} else if !yes {
 				return errors.New("nothing was done: no node that is online has applied other changes than this one")
 			}

@@ -4,25 +4,24 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
 
-// showLosses prints what is lost with a node. It returns the ID of that loss, and whether there is any.
-func showLosses(ctx context.Context, a *base.App, node string) (id string, some bool) {
-	l, _ := api.GetNodeLosses.Call(ctx, a.Client(), api.NodeRef{Node: node})
-	if len(l.BackedUp) > 0 {
-		fmt.Fprintf(a.Err, "Only %s holds %s.\n", l.Node, base.Count(len(l.BackedUp), "key"))
-		base.PrintFallbacks(a.Err, l.BackedUp)
+// showsSharedTokens reports whether a node has tokens whose codes custodians share, and the user learns of their loss from a review or has
+// accepted it by its ID. --give-up is not needed then.
+func showsSharedTokens(ctx context.Context, a *base.App, node api.NodeRef) bool {
+	if !a.IsReviewed() && a.Loss == "" {
+		return false
 	}
-	if l.Indirect > 0 {
-		fmt.Fprintln(a.Err, indirectLoss(l))
-	}
-	return l.Loss, len(l.BackedUp)+l.Indirect > 0
+	l, err := api.GetNodeLosses.Call(ctx, a.Client(), node) // after an error, the removal asks for --give-up
+	return err == nil && slices.ContainsFunc(l.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
 }
 
 func indirectLoss(l api.NodeLosses) string {

@@ -1,9 +1,6 @@
 package nodecmd
 
 import (
-	"cmp"
-	"fmt"
-
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
@@ -15,18 +12,17 @@ func nodeReplace(a *base.App) *cobra.Command {
 		Use:   "replace NODE",
 		Short: "Replace a broken node by a new machine with the same name",
 		Long: `Replace a broken node: remove it from the cluster, and invite a new machine with the same name.
-First see what is lost with it: "keyferry nodes losses NODE".
+If a key would have no copy and no backup, a script is refused, also with --yes. It repeats the
+command with --accept-loss and the ID from the refusal.
 
 Then let the new machine join and create its slots. Keys are copied there as each slot
 synchronizes them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			shown, _ := showLosses(c.Context(), a, args[0])
-			a.Loss = cmp.Or(a.Loss, shown)
-			if err := a.Confirm(yes, fmt.Sprintf("%s will be removed from the cluster.", args[0])); err != nil {
-				return err
-			}
-			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, GiveUp: giveUp}
+			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}}
+			q.GiveUp = giveUp || showsSharedTokens(c.Context(), a, q.NodeRef)
+			a.RequireAnswer(yes)
+
 			made, err := api.ReplaceNode.Call(c.Context(), a.Client(), q)
 			return showInvitation(a, made, base.SuggestFlag(err, "give_up", "--give-up"))
 		},

@@ -35,7 +35,11 @@ list shows both names. To declare a node stolen, run "keyferry nodes remove NODE
 						if !k.Dealt.IsZero() {
 							dealt = base.Ago(k.Dealt)
 						}
-						row(t.Node, base.Ago(t.Since), k.Slot, cmp.Or(k.Key.Label, k.Key.ID), k.Key.Type, cmp.Or(strings.Join(k.Others, ","), "nowhere"), dealt, k.Name, t.Record)
+						name := cmp.Or(k.Key.Label, k.Key.ID)
+						if k.Former {
+							name += " (may be on a removed token)"
+						}
+						row(t.Node, base.Ago(t.Since), k.Slot, name, k.Key.Type, cmp.Or(strings.Join(k.Others, ","), "nowhere"), dealt, k.Name, t.Record)
 					}
 				}
 			})

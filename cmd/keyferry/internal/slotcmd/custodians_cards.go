@@ -113,12 +113,11 @@ need a new authentication code afterwards. If the card is found, registering it 
 		Args:    cobra.MinimumNArgs(1),
 		PreRunE: a.Requires(api.RemoveCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
-			check := strings.Join(args, " ")
-			question := fmt.Sprintf("The card %s will give no more shares, even if too few custodians are left then. Continue?", base.Printable(check))
-			if err := a.Confirm(yes, question); err != nil {
-				return err
-			}
-			removed, err := api.RemoveCustodianCard.Call(c.Context(), a.Client(), api.CardRef{Card: check})
+			card := api.CardRef{Card: strings.Join(args, " ")}
+			a.RequireAnswer(yes)
+
+			a.ConfirmByReview()
+			removed, err := api.RemoveCustodianCard.Call(c.Context(), a.Client(), card)
 			return showCustodianCard(a, removed, err)
 		},
 	}

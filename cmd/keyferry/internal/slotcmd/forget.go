@@ -21,9 +21,10 @@ purposes and accounts do not come with it. Nor do the key domain, roles, isolati
 of keys without a certificate. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, err := base.SendConfirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {
-				return api.ForgetSlot.Call(c.Context(), a.Client(), api.ForgetSlotRequest{SlotRef: base.SlotRef(args), Confirm: yes})
-			})
+			q := api.ForgetSlotRequest{SlotRef: base.SlotRef(args), Confirm: true}
+			a.RequireAnswer(yes)
+
+			list, err := api.ForgetSlot.Call(c.Context(), a.Client(), q)
 			return a.Show(list, err, func(row func(...any)) {
 				removedRows("FORGOTTEN", list, row)
 				for _, text := range append(slots.KeysAlone(list), slots.Copies(list)...) {
