@@ -6,9 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
@@ -123,10 +125,33 @@ func TestBackupOffers(t *testing.T) {
 	}
 }
 
+// onAnotherDisk returns a directory on another file system than the nodes' data, which a destination on another machine needs.
+func onAnotherDisk(t *testing.T) string {
+	t.Helper()
+	var data, other syscall.Stat_t
+	succeeds(t, syscall.Stat(t.TempDir(), &data))
+	for _, parent := range []string{"/dev/shm", "/var/tmp"} {
+		if syscall.Stat(parent, &other) != nil || other.Dev == data.Dev {
+			continue
+		}
+
+		dir, err := os.MkdirTemp(parent, "keyferry-test-")
+		succeeds(t, err)
+		t.Cleanup(func() { os.RemoveAll(dir) })
+		return dir
+	}
+
+	hsmtest.Missing(t, "a second file system on /dev/shm or /var/tmp")
+	return ""
+}
+
 // TestSealAfterBackup: a slot that people open is backed up without the usual wait, and its keys are sealed only then.
 func TestSealAfterBackup(t *testing.T) {
 	t.Parallel()
-	nodes := newCluster(t, 2, func(c *node.Config) { c.BackupQuiet = time.Minute })
+	nodes := newCluster(t, 2, func(c *node.Config) {
+		c.BackupQuiet = time.Minute
+		c.Backups = []backups.Target{{Name: "nas", Directory: onAnotherDisk(t), OtherMachine: true}}
+	})
 	a := nodes[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
@@ -134,10 +159,11 @@ func TestSealAfterBackup(t *testing.T) {
 		n.slot(t, "ca", fsm.Manual)
 	}
 
-	form := []string{"sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
+	form := []string{"step", "set", "sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "backed up before they are made non-extractable?")
-	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "gets no further backup", "No key is made non-extractable until")
-	alice.post("/slots/ca/sync", append(form, "step", "set", "confirm", "ca")...).wants(t, http.StatusSeeOther)
+	shown := alice.send("/slots/ca/sync", form...)
+	shown.wants(t, http.StatusConflict, "That backup is their last")
+	alice.confirmReview(shown).wants(t, http.StatusSeeOther)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	fp := a.verdictOn(t, "root", catalog.Missing).Fingerprint
 	eventually(t, "both nodes have the key, and it waits", func() bool {
@@ -146,9 +172,10 @@ func TestSealAfterBackup(t *testing.T) {
 	})
 
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is still extractable")
-	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup")
-	alice.post("/slots/ca/sync", append(form[:6:6], "step", "set")...).wants(t, http.StatusUnprocessableEntity,
-		"1 existing key is made non-extractable without a current backup", "type the label")
+	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup on another machine", "Ordered by "+testAccount)
+	alice.send("/slots/ca/sync", form[:8]...).wants(t, http.StatusConflict,
+		"1 key (root) will become non-extractable.", "No current backup on another machine has 1 key (root)")
+	alice.send("/slots/ca/sync", append(form, "keep", fp)...).wants(t, http.StatusUnprocessableEntity, "switch that off, too")
 
 	for _, n := range nodes {
 		if err := n.Slots.Deactivate(t.Context(), root, "ca"); err != nil {
@@ -166,7 +193,7 @@ func TestSealAfterBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	a.verdictOn(t, "root", catalog.Local)
+	a.verdictOn(t, "root", catalog.Good)
 	if waited := time.Since(opened); waited >= time.Minute {
 		t.Errorf("the backup followed the activation after %v", waited)
 	}

@@ -43,7 +43,7 @@ func TestNotOffered(t *testing.T) {
 			{slotFormPage(v, "Slot01", "mode", nil), `value="generated" required`, "only the HSM’s own tools can change the authentication code"},
 			{slotMain(v, "Slot01"), "/slots/Slot01/code", "None, because only the HSM’s own tools can change the authentication code"},
 			{base.Page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
-			{base.Page{Name: "slotsync", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)},
+			{base.Page{Name: "slotsync", Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil)},
 				`name="seal" value="yes">`, "does not let keys be changed"},
 		} {
 			c.page.Nav = "/slots"

@@ -80,7 +80,7 @@ func TestOneToken(t *testing.T) {
 		{base.Page{
 			Name: "slotsync",
 			Nav:  "/slots",
-			Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil),
+			Data: keypages.NewSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil),
 		},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {

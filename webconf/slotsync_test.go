@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -69,7 +71,7 @@ func waitingPages(v *situation.Situation, text string) []base.Page {
 	return list
 }
 
-// slotSyncPages are how keys travel, in each mode, and what another policy would do.
+// slotSyncPages are how keys travel, in each mode.
 func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
 	full := fsm.SyncPolicy{Mode: fsm.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
@@ -77,23 +79,21 @@ func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	for i, s := range append(keypages.WayOrder, "") {
 		ways[s] = i + 1
 	}
-	seen := &keysync.Foresight{Slot: text, Policy: full, Now: ways, Then: ways, Sealed: 3, More: 7}
-	for i, s := range keypages.WayOrder {
-		seen.Ways = append(seen.Ways, keysync.ForeseenWay{Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", i)}, Node: "node2", From: "node1", Now: s, Then: keypages.WayOrder[(i+1)%len(keypages.WayOrder)], Reason: text, Certs: i%2 == 1})
-	}
 	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7, Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
 		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed, "node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
 	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: fsm.SyncPolicy{Mode: fsm.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
 		entered := keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full})
 		entered.Name = "policy"
-		for _, field := range []string{"node", "type", "most", "ready", "delay", "confirm", ""} {
+		for _, field := range []string{"node", "type", "most", "ready", "delay", ""} {
 			entered.Fail(field, "%s", text)
 		}
-		for _, one := range []struct {
-			f    *base.Form
-			seen *keysync.Foresight
-		}{{nil, nil}, {entered, nil}, {keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full}), seen}, {entered, seen}, {keypages.PolicyForm(p), &keysync.Foresight{Slot: text, Policy: p.SyncPolicy}}} {
-			list = append(list, base.Page{Name: "slotsync", Title: "Key synchronization of ca", Nav: "/slots", Form: one.f, Data: keypages.NewSlotSyncView(v, p, one.f, one.seen)})
+		for _, f := range []*base.Form{nil, entered} {
+			view := keypages.NewSlotSyncView(v, p, f)
+			if p.Seal {
+				view.Orders = []keypages.OrderRow{{Key: "01", Name: text, Path: "/keys", Ordered: "by " + text, Progress: "it waits for " + text}}
+				view.More = 7
+			}
+			list = append(list, base.Page{Name: "slotsync", Title: "Key synchronization of ca", Nav: "/slots", Form: f, Data: view})
 		}
 	}
 	return list
@@ -160,6 +160,9 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 	if len(f.Ways) != 1 || f.Ways[0].Key.Label != "third" || f.Ways[0].Node != "node2" || f.Ways[0].From != "node1" || f.Ways[0].Then != coverage.WayDue {
 		t.Errorf("what would move: %+v", f)
 	}
+	if !slices.ContainsFunc(f.Consequences, func(c review.Consequence) bool { return strings.Contains(c.Text, "(third) will be copied") }) {
+		t.Errorf("the dry run lacks the review: %+v", f.Review)
+	}
 	was := p.Version
 	two.ask(put, path, map[string]any{"mode": fsm.OnApproval, "ready": 2, "version": was}, http.StatusOK, &p)
 	two.ask(put, path, map[string]any{"most": 50}, http.StatusOK, &p)
@@ -189,7 +192,7 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 
 var versionField = regexp.MustCompile(`name="version" value="(\d+)"`)
 
-// TestPolicyByPages sets a policy by its two steps, has others approve one, and releases a key.
+// TestPolicyByPages sets a policy, has others approve one, and releases a key.
 func TestPolicyByPages(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
@@ -210,7 +213,7 @@ func TestPolicyByPages(t *testing.T) {
 
 	const path = "/slots/CA/sync"
 	page := b.get(path)
-	page.wants(t, http.StatusOK, "By package file", "Preview changes")
+	page.wants(t, http.StatusOK, "By package file", "Save changes")
 	version := versionField.FindStringSubmatch(page.body)[1]
 	with := func(step string, more ...string) []string {
 		return append([]string{"version", version, "step", step, "type", "EC", "type", "RSA"}, more...)
@@ -232,22 +235,20 @@ func TestPolicyByPages(t *testing.T) {
 		{"Enter a time such as 30s", []string{"sync", "automatic", "deletions", "follow", "delay", "soon"}},
 		{"Deletions follow after 5 seconds at the earliest", []string{"sync", "automatic", "deletions", "follow", "delay", "1s"}},
 	} {
-		for _, step := range []string{"look", "set"} {
-			if r := b.post(path, with(step, c.fields...)...); r.status != http.StatusUnprocessableEntity || !strings.Contains(unescape(r.text()), c.want) {
-				t.Errorf("%s %v: %d %s", step, c.fields, r.status, r.text())
-			}
+		if r := b.post(path, with("set", c.fields...)...); r.status != http.StatusUnprocessableEntity || !strings.Contains(unescape(r.text()), c.want) {
+			t.Errorf("%v: %d %s", c.fields, r.status, r.text())
 		}
 	}
-	b.post(path, "version", "x", "step", "look").wants(t, http.StatusBadRequest)
-	b.post("/slots/none/sync", with("look", "sync", "automatic")...).wants(t, http.StatusNotFound)
-	b.post(path, with("look", "sync", "approval")...).wants(t, http.StatusOK, "Nothing is changed yet", "Awaiting release", "EC", "node2")
-	b.post(path, with("edit", "sync", "approval")...).wants(t, http.StatusOK, "Preview changes")
-	b.post(path, with("set", "sync", "approval", "seal", "yes")...).wants(t, http.StatusUnprocessableEntity, "Type the label of the slot")
+	b.post(path, "version", "x", "step", "set").wants(t, http.StatusBadRequest)
+	b.post("/slots/none/sync", with("set", "sync", "automatic")...).wants(t, http.StatusNotFound)
+	b.post(path, with("look", "sync", "approval")...).wants(t, http.StatusOK, "Save changes")
+	b.send(path, with("set", "sync", "approval", "seal", "yes")...).wants(t, http.StatusConflict,
+		"1 key (ca) will become non-extractable after a verified copy on node2", "1 key (ca) will wait for release")
 	if p := a.State().Slots["CA"].Sync; p.Mode != fsm.ByHand {
 		t.Fatalf("looking has changed it: %+v", p)
 	}
 	b.follow(b.post(path, with("set", "sync", "approval")...)).wants(t, http.StatusOK, "has been changed on every node", "1 key awaiting a decision")
-	b.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusConflict, "omebody has changed the key synchronization")
+	b.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusConflict, "in the meantime, so nothing was done")
 
 	waits := b.get("/sync/waiting")
 	waits.wants(t, http.StatusOK, "Awaiting release: slot CA")

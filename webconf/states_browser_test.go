@@ -126,8 +126,8 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if d, ok := p.Data.(nodepages.KeysView); ok && d.Next != nil {
 			name += "-" + strconv.Itoa(len(d.Done))
 		}
-		if d, ok := p.Data.(keypages.SlotSyncView); ok && d.Foreseen != nil {
-			name += "-foreseen"
+		if d, ok := p.Data.(keypages.SlotSyncView); ok && len(d.Orders) > 0 {
+			name += "-orders"
 		}
 		if d, ok := p.Data.(keypages.KeyView); ok {
 			name += map[bool]string{true: "-stuck"}[d.Key.Stuck()] + map[bool]string{true: "-accepted"}[d.Key.Accepted != nil]

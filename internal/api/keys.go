@@ -25,6 +25,8 @@ type GetKeyResponse struct {
 
 	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
 
+	SealOrder fsm.SealOrder `json:"seal_order,omitzero"` // The order to make the key non-extractable, while a copy is still extractable.
+
 	Unmet fsm.Unmet `json:"unmet,omitzero"` // The attributes that the key lacks, although the program that created it asked for them.
 
 	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.

@@ -1,5 +1,5 @@
-// This file carries out cluster-wide decisions on this node's token. It destroys keys by order, and seals the keys that every node
-// has. To seal a key is to make it non-extractable.
+// This file carries out cluster-wide decisions on this node's token. It destroys and seals keys by order. To seal a key is to
+// make it non-extractable.
 
 package keysync
 
@@ -7,17 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 )
 
@@ -46,7 +43,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 		if !y.around.Slots.IsOpen(label) {
 			continue
 		}
-		if prints := sealsDue(s, label, me); len(prints) > 0 {
+		if prints := sealing.Due(s, label, me); len(prints) > 0 {
 			begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 		}
 	}
@@ -55,29 +52,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 
 // HasKeysToSeal reports whether this node is about to seal keys of a slot.
 func (y *engine) HasKeysToSeal(s *fsm.State, label string) bool {
-	return len(sealsDue(s, label, y.h.Name())) > 0
-}
-
-// sealsDue returns the keys that a node is to seal as soon as their slot is active, in order.
-func sealsDue(s *fsm.State, label, node string) []string {
-	if heldByRestore(s, label) {
-		return nil
-	}
-
-	slot := s.Slots[label]
-	prints := dueToReseal(s, slot, node)
-	if sealsAny(s, slot) && slot.Sync.ByItself() {
-		prints = append(prints, dueToSeal(s, slot, sealable(s, slot, node))...)
-	}
-
-	slices.Sort(prints)
-	return slices.Compact(prints)
-}
-
-// heldByRestore reports whether more tokens may still come back and need the keys of a slot. A slot that is about to be closed again cannot
-// wait for the rest of the checklist.
-func heldByRestore(s *fsm.State, label string) bool {
-	return s.Unfinished() && !checklist.MayClose(s, label)
+	return len(sealing.Due(s, label, y.h.Name())) > 0
 }
 
 // destroyHere destroys keys on this node's token and reports each result to the cluster.
@@ -137,71 +112,19 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	return errors.Join(errs...)
 }
 
-// sealsAny reports whether a slot seals keys, by its policy or for a client.
-func sealsAny(s *fsm.State, slot fsm.Slot) bool {
-	for _, c := range s.SigningClients {
-		if c.SealsIn(slot.Label) {
-			return true
-		}
-	}
-	return slot.Sync.Seal
-}
-
-// sealable returns the keys of the node me that are to be sealed, and that every participating node certainly has. A node that the
-// policy names and that has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token
-// could ever receive the keys.
-func sealable(s *fsm.State, slot fsm.Slot, me string) []string {
-	var part []string
-	for name := range s.Nodes {
-		if _, seated := slot.Seats[name]; slot.Takes(name) && (seated || slices.Contains(slot.Sync.Nodes, name)) {
-			part = append(part, name)
-		}
-	}
-
-	if coverage.SameTokens(slot).Count(part) < 2 || !slices.Contains(part, me) || slot.Seats[me].Family != "" { // see cannotSeal
-		return nil
-	}
-
-	held := s.Keys[slot.Label]
-	var prints []string
-	for fp, h := range held[me].Keys {
-		all := h.Extractable && slot.Sync.Moves(h) && h.Obstacle == "" && (slot.Sync.Seal || s.SealRequested(slot.Label, fp))
-		for i := 0; all && i < len(part); i++ {
-			all = coverage.Certain(held[part[i]].Keys[fp])
-		}
-		if all {
-			prints = append(prints, fp)
-		}
-	}
-
-	slices.Sort(prints)
-	return prints
-}
-
-// cannotSeal returns why a participating token cannot seal keys, or "". Devices that copy keys under their owner's wrapping key
-// cannot.
-func cannotSeal(slot fsm.Slot, p fsm.SyncPolicy) string {
-	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		if family := slot.Seats[node].Family; family != "" && p.Takes(node) {
-			return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
-		}
-	}
-	return ""
-}
-
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
-	s := y.h.State()
-	why := "as their clients have asked: "
-	if s.Slots[label].Sync.Seal {
-		why = "by the synchronization settings of the slot: "
-	} else if !slices.ContainsFunc(prints, func(fp string) bool { return !s.SealsAgain(label, fp) }) {
-		why = "as before they were restored: "
-	}
-
 	seal := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
-		Detail: why + acts.ListKeys(prints)}
-	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
+		Detail: "by order: " + acts.ListKeys(prints)}
+	results, err := y.around.Keys.Change(ctx, label, seal, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
+		due := sealing.Due(y.h.State(), label, y.h.Name()) // the state now has all that came before the act
+		for _, fp := range prints {
+			if _, stands := slices.BinarySearch(due, fp); !stands {
+				return nil, acts.Refuse("no key was made non-extractable, because the order for the key %s has ended or must wait", acts.Short(fp))
+			}
+		}
+		return token.Seal(ctx, keys)
+	})
 	if err != nil {
 		return err
 	}
@@ -219,74 +142,11 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	return errors.Join(errs...)
 }
 
-// dueToSeal returns those sealable keys among prints that do not have to wait for a backup. Keys are sealed without a backup only if
-// the slot's policy says so, never at a client's request alone.
-func dueToSeal(s *fsm.State, slot fsm.Slot, prints []string) []string {
-	if (slot.Sync.Seal && !slot.Sync.BackupFirst) || len(prints) == 0 {
-		return prints
-	}
-	return catalog.Sealable(s, slot.Label, prints)
-}
-
-// countSealing counts the keys that policy p seals now, those that only wait for a backup, and the due keys that no backup restores.
-func countSealing(s *fsm.State, label string, p fsm.SyncPolicy) (due, waiting, unsaved int) {
-	slot := s.Slots[label]
-	slot.Sync = p
-	if !p.Seal {
-		return 0, 0, 0
-	}
-
-	all := map[string]bool{}
-	for node := range slot.Seats {
-		for _, fp := range sealable(s, slot, node) {
-			all[fp] = true
-		}
-	}
-
-	prints := dueToSeal(s, slot, slices.Collect(maps.Keys(all)))
-	for _, f := range catalog.Fallbacks(s, label, prints, "") {
-		if !f.Restorable() {
-			unsaved++
-		}
-	}
-	return len(prints), len(all) - len(prints), unsaved
-}
-
 // SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
 func SealWaits(s *fsm.State, label, fingerprint string) string {
-	slot := s.Slots[label]
-	if s.SealsAgain(label, fingerprint) {
-		return resealWaits(s, slot, fingerprint)
-	}
-
-	open := false
-	for node, inventory := range s.Keys[label] {
-		h := inventory.Keys[fingerprint]
-		open = open || (h.Extractable && h.Obstacle == "" && slot.Takes(node) && slot.Sync.Moves(h))
-	}
-
-	switch {
-	case !open || (!slot.Sync.Seal && !s.SealRequested(label, fingerprint)):
+	order, pending := sealing.OrderOf(s, label, fingerprint)
+	if !pending {
 		return ""
-	case cannotSeal(slot, slot.Sync) != "":
-		return cannotSeal(slot, slot.Sync) + ", so copies there stay extractable"
-	case !slot.Sync.ByItself():
-		return "it waits until the slot is set to copy its keys"
-	case heldByRestore(s, label):
-		return waitsForChecklist
-	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:
-		return "each node makes it non-extractable once all participating nodes have it, on at least two tokens, and its slot is active"
 	}
-
-	return waitsForBackup(s, label, fingerprint)
-}
-
-const waitsForChecklist = "it waits until each item on the checklist of the restore is done or dismissed"
-
-// waitsForBackup says which backup a key needs before it is sealed.
-func waitsForBackup(s *fsm.State, label, fingerprint string) string {
-	if catalog.OfKey(s, label, fingerprint).Restorable() {
-		return "it waits for a backup on another machine"
-	}
-	return "it waits for a backup"
+	return order.Progress(s)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 )
 
 // TestSealOneToken: a key is sealed once it is on two tokens, and not once two nodes have it.
@@ -22,8 +23,9 @@ func TestSealOneToken(t *testing.T) {
 			inv.Keys["f1"] = h
 		}
 		slot := s.Slots["ca"]
-		slot.Sync.Seal = true
-		if got := sealable(s, slot, "node1"); len(got) != want {
+		slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+		s.Slots["ca"] = slot
+		if got := sealing.Due(s, "ca", "node1"); len(got) != want {
 			t.Errorf("where one token is seen by %q: %v", tokens, got)
 		}
 	}

@@ -11,7 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access/review"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -41,8 +44,10 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
 		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
 	v.Mode = cmp.Or(v.Mode, fsm.ByHand)
-	if v.BackupFirst {
-		_, v.AwaitBackup, _ = countSealing(s, label, slot.Sync)
+	for _, o := range sealing.Orders(s, label) {
+		if o.WaitsOnlyForBackup() {
+			v.AwaitBackup++
+		}
 	}
 	return v, nil
 }
@@ -61,11 +66,52 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
 func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string, p fsm.SyncPolicy, replaces *uint64) error {
-	p, err := y.normalizePolicy(label, p)
+	return y.SetPolicyKeeping(ctx, actor, label, p, replaces, nil)
+}
+
+// SetPolicyKeeping is SetPolicy, and also withdraws the orders to make some keys non-extractable. They are named by label, ID or fingerprint.
+func (y *Decisions) SetPolicyKeeping(ctx context.Context, actor fsm.Actor, label string, p fsm.SyncPolicy, replaces *uint64, keys []string) error {
+	change, err := y.PolicyChange(label, p, keys)
 	if err != nil {
 		return err
 	}
-	return y.h.Apply(ctx, &fsm.SetSync{Slot: label, Sync: p, Replaces: replaces}, actor)
+
+	change.Replaces = replaces
+	return y.h.Apply(ctx, change, actor)
+}
+
+// PolicyChange validates the arguments of SetPolicyKeeping, and returns its command.
+func (y *Decisions) PolicyChange(label string, p fsm.SyncPolicy, keys []string) (*fsm.SetSync, error) {
+	p, err := y.normalizePolicy(label, p)
+	if err != nil {
+		return nil, err
+	}
+
+	kept, err := keptExtractable(y.h.State(), label, p, keys)
+	if err != nil {
+		return nil, err
+	}
+	return &fsm.SetSync{Slot: label, Sync: p, KeepExtractable: fsm.ListOf(kept...)}, nil
+}
+
+// keptExtractable returns the fingerprints of keys whose orders are to be withdrawn, or why the policy p does not allow that.
+func keptExtractable(s *fsm.State, label string, p fsm.SyncPolicy, keys []string) (prints []string, err error) {
+	for _, name := range keys {
+		fp, err := coverage.FindKey(s, label, name)
+		if err != nil {
+			return nil, err
+		}
+
+		order, pending := sealing.OrderOf(s, label, fp)
+		if !pending {
+			return nil, acts.Refuse("the key %q does not wait to become non-extractable", acts.Clipped(name))
+		}
+		if p.Seal && p.Moves(s.LastKnown(label, "", fp)) {
+			return nil, acts.Refuse("the key %q cannot stay extractable while slot %q makes its keys non-extractable: switch that off, too", order.Name, label)
+		}
+		prints = append(prints, fp)
+	}
+	return distinct(prints), nil
 }
 
 // normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.
@@ -88,7 +134,7 @@ func (y *Decisions) normalizePolicy(label string, p fsm.SyncPolicy) (fsm.SyncPol
 			label, y.h.Name())
 	}
 
-	if why := cannotSeal(slot, p); why != "" && p.Seal && !slot.Sync.Seal {
+	if why := sealing.Unable(slot, p); why != "" && p.Seal && !slot.Sync.Seal {
 		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: %s. Create a key as non-extractable if it needs no copy or backup", label, why)
 	}
 
@@ -136,6 +182,8 @@ type Foresight struct {
 
 	SealedUnsaved int `json:"sealed_without_backup,omitempty"` // of Sealed: no stored backup restores them as they are
 	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be made non-extractable once they are backed up
+
+	review.Review // the consequences in words; only the API sets it
 }
 
 // ForeseenWay is a key that a node lacks, with its state under the current and the new policy.
@@ -150,81 +198,62 @@ type ForeseenWay struct {
 }
 
 // WayOutside is the state of a missing key whose receiver or holders do not participate.
-const WayOutside coverage.WayState = "does not take part"
+const WayOutside coverage.WayState = review.WayOutside
 
 // maxPreviewRows bounds the rows of a Foresight to a number that users can review.
 const maxPreviewRows = 200
 
 // Foresee previews the effect of a policy on the keys of a slot.
 func (y *Decisions) Foresee(label string, p fsm.SyncPolicy) (Foresight, error) {
-	p, err := y.normalizePolicy(label, p)
+	change, err := y.PolicyChange(label, p, nil)
 	if err != nil {
 		return Foresight{}, err
 	}
-	return previewPolicy(y.h.State(), label, p, y.h.Now()), nil
+	return y.ForeseeChange(change), nil
 }
 
-// previewPolicy is a pure function of the replicated state. Its cost is linear in keys times nodes.
-func previewPolicy(s *fsm.State, label string, p fsm.SyncPolicy, now time.Time) Foresight {
-	slot := s.Slots[label]
-	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Ways: []ForeseenWay{}}
-	before := allWays(s, label, slot.Sync, now)
-	after := allWays(s, label, p, now)
-	f.Now = countWays(before)
-	f.Then = countWays(after)
-	f.Sealed, f.AwaitBackup, f.SealedUnsaved = countSealing(s, label, p)
-	was := make(map[fsm.Pair]coverage.WayState, len(before))
-	for _, w := range before {
-		was[fsm.Pair{Key: w.Key, Node: w.Node}] = w.State
-	}
+// ForeseeChange is Foresee for the result of PolicyChange.
+func (y *Decisions) ForeseeChange(change *fsm.SetSync) Foresight {
+	return previewPolicy(y.h.State(), change.Slot, change.Sync, change.KeepExtractable.Items(), y.h.Now())
+}
 
-	names := coverage.KeyNames(s.Keys[label])
-	for _, w := range after {
-		line := ForeseenWay{Key: names[w.Key], Node: w.Node, Now: was[fsm.Pair{Key: w.Key, Node: w.Node}], Then: w.State, Reason: w.Reason, Certs: w.Certs}
-		if len(w.Senders) > 0 && w.State != coverage.WayByHand {
-			line.From = w.Senders[0]
+// previewPolicy returns what the review computes for a policy, in the form of a Foresight. kept are the keys that stay extractable.
+func previewPolicy(s *fsm.State, label string, p fsm.SyncPolicy, kept []string, now time.Time) Foresight {
+	slot := s.Slots[label]
+	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Then: map[coverage.WayState]int{}, Ways: []ForeseenWay{}}
+
+	after := *s
+	slot.Sync = p
+	after.Slots = maps.Clone(s.Slots)
+	after.Slots[label] = slot
+
+	copies, current := review.CompareSync(s, &after, label, now)
+	f.Now = current
+	f.More = max(0, len(copies)-maxPreviewRows)
+	for i, m := range copies {
+		f.Then[m.State]++
+		if i >= maxPreviewRows {
+			continue
+		}
+
+		line := ForeseenWay{Key: m.Name, Node: m.Node, Now: m.Was, Then: m.State, Reason: m.Reason, Certs: m.Certs}
+		if len(m.Senders) > 0 && m.State != coverage.WayByHand {
+			line.From = m.Senders[0]
 		}
 		f.Ways = append(f.Ways, line)
 	}
 
-	slices.SortFunc(f.Ways, func(a, b ForeseenWay) int {
-		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Key.Label, b.Key.Label),
-			cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint), cmp.Compare(a.Node, b.Node))
-	})
-
-	if n := len(f.Ways); n > maxPreviewRows {
-		f.Ways = f.Ways[:maxPreviewRows:maxPreviewRows]
-		f.More = n - maxPreviewRows
-	}
-	return f
-}
-
-// rank sorts changes first, starting with the keys that would be copied immediately.
-func (w ForeseenWay) rank() int {
-	switch {
-	case w.Now == w.Then:
-		return 3
-	case w.Then == coverage.WayDue:
-		return 0
-	case w.Then == coverage.WayReleases:
-		return 1
-	}
-	return 2
-}
-
-// allWays is coverage.Ways plus the keys that nodes outside the policy lack.
-func allWays(s *fsm.State, label string, p fsm.SyncPolicy, now time.Time) []coverage.Way {
-	list := coverage.Ways(s, label, p, now)
-	if len(p.Nodes) == 0 {
-		return list
-	}
-	everywhere := p
-	everywhere.Nodes = nil
-	for _, w := range coverage.Ways(s, label, everywhere, now) {
-		if !p.Takes(w.Node) {
-			list = append(list, coverage.Way{Key: w.Key, Node: w.Node, State: WayOutside, Certs: w.Certs,
-				Reason: fmt.Sprintf("%s is left out by the synchronization settings of the slot", w.Node)})
+	for _, o := range sealing.Orders(&after, label) {
+		switch {
+		case slices.Contains(kept, o.Key):
+		case o.WaitsOnlyForBackup():
+			f.AwaitBackup++
+		case o.Ready():
+			f.Sealed++
+			if !catalog.OfKey(s, label, o.Key).Restorable() {
+				f.SealedUnsaved++
+			}
 		}
 	}
-	return list
+	return f
 }

@@ -79,7 +79,7 @@ func TestForesee(t *testing.T) {
 		for _, name := range []string{"node1", "node2", "node3"} {
 			holds(s, name, 30) // which all of them have
 		}
-		f := previewPolicy(s, "CA", c.to, syncNow)
+		f := previewPolicy(s, "CA", c.to, nil, syncNow)
 		w := f.Ways[0]
 		if got := fmt.Sprintf("%s %s %s -> %s %s", w.Key.Label, w.Node, w.Now, w.Then, w.From); got != c.first {
 			t.Errorf("%s: the first line is %q, not %q", c.what, got, c.first)
@@ -88,7 +88,7 @@ func TestForesee(t *testing.T) {
 			t.Errorf("%s: %q, then %q, %d sealed, %d lines", c.what, now, then, f.Sealed, len(f.Ways))
 		}
 	}
-	if f := previewPolicy(syncState(hand, 500), "CA", auto, syncNow); len(f.Ways) != maxPreviewRows || f.More != 1000-maxPreviewRows || f.Then[coverage.WayDue] != 1000 {
+	if f := previewPolicy(syncState(hand, 500), "CA", auto, nil, syncNow); len(f.Ways) != maxPreviewRows || f.More != 1000-maxPreviewRows || f.Then[coverage.WayDue] != 1000 {
 		t.Errorf("of 1000 lines %d are there, and %d more", len(f.Ways), f.More)
 	}
 }

@@ -52,6 +52,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 	slots := map[gain][]string{}
 	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
 		p, names := describeChange(c)
+		p.how += alsoTakes(s, c)
 		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0}
 		if c.Key != "" {
 			g.key = label(c)
@@ -72,6 +73,17 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
 	return sh
+}
+
+// alsoTakes returns an additional sentence for those who get the code of a token, because a program that logs in can wrap keys.
+func alsoTakes(s *fsm.State, c access.Change) string {
+	switch getsCode := slices.Contains([]access.Way{access.Code, access.Custodians, access.App, access.AppManual}, c.Way); {
+	case !getsCode || c.ViaEscrow:
+		return ""
+	case s.Slots[c.Slot].Domain.ID != "":
+		return " Can also take a copy of each extractable key that the key domain does not protect."
+	}
+	return " Can also take a copy of each extractable key."
 }
 
 // sendsKeys reports whether a request is for putting keys on tokens that a slot already has.

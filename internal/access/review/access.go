@@ -82,7 +82,20 @@ func (c *comparison) harmless(change access.Change) bool {
 			return false
 		}
 	}
-	return change.Key == "" && change.From == ""
+	return change.Key == "" && change.From == "" && !awaitsKeys(c.Before, change.Slot)
+}
+
+// awaitsKeys reports whether a slot has keys that are on none of its tokens now, and that a restore can bring back: those of a lost
+// cluster, and those that have vanished.
+func awaitsKeys(s *fsm.State, label string) bool {
+	if s.Backup.After != nil {
+		for fp, k := range s.Backup.After.Slots[label].Keys {
+			if !s.KeyRestored(label, fp) && (s.Unfinished() || k.Dismissed) { // a dismissed key may still turn up in a backup
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(s.VanishedKeys(), func(v fsm.Vanished) bool { return v.Slot == label })
 }
 
 // compareWithEscrow warns if a slot gets a stricter mode, which the copies of its keys in escrow do not have.

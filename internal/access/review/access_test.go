@@ -25,6 +25,14 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 		slot.Seats = statetest.Set(slot.Seats, "node1", seat)
 	})
 
+	restoring := changed(empty, func(s *fsm.State) {
+		lost := fsm.LostSlot{Label: slot, Keys: map[string]fsm.LostKey{firstKey.Fingerprint: {Label: firstKey.Label}}}
+		s.Backup.After = &fsm.Restored{Time: longAgo, Nodes: []string{"node1"}, Slots: map[string]fsm.LostSlot{slot: lost}}
+	})
+	vanished := changed(empty, func(s *fsm.State) {
+		s.Vanished = map[string]fsm.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: firstKey}}
+	})
+
 	for _, c := range []struct {
 		name   string
 		state  *fsm.State
@@ -33,6 +41,8 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 		{"the slot has keys", healthy(1), true},
 		{"it has none", empty, false},
 		{"it is closed, so its listing may be outdated", closed, true},
+		{"a restore awaits its key", restoring, true},
+		{"its key has vanished, and may be restored", vanished, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := withAccount(withAccount(c.state, "ann", fsm.SecurityOfficer), "dan", fsm.Auditor)
@@ -42,6 +52,11 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPeopleWithTheCodeCanTakeKeys(t *testing.T) {
+	r := dryRun(t, healthy(1), setMode(fsm.Manual))
+	checkSays(t, r, Access, "Anyone who knows the authentication code on node1", "Can also take a copy of each extractable key.")
 }
 
 func TestWeakerModeIsAGainInAccess(t *testing.T) {

@@ -16,20 +16,6 @@ func (c *comparison) compareSettings(label string) {
 	}
 
 	c.comparePolicies(" in slot "+label, was.Policies, is.Policies)
-	if is.Sync.Seal && !was.Sync.Seal {
-		c.add(Final, "Slot "+label, "Its keys become non-extractable. No further node or backup can get them after that.")
-	}
-
-	for _, name := range sorted(c.After.SigningClients) {
-		if c.After.SigningClients[name].SealsIn(label) && !c.Before.SigningClients[name].SealsIn(label) {
-			c.add(Final, "Client "+name, "Keys that it creates or has created with CKA_EXTRACTABLE=false become non-extractable once they are "+
-				"copied and backed up. No further node or backup can get them after that.")
-			if unable := slices.DeleteFunc(sorted(is.Seats), func(node string) bool { return is.Seats[node].Family == "" }); len(unable) > 0 {
-				c.add(Keys, "Slot "+label, "Keys stay extractable on %s, where the HSM cannot change that.", text.Some(unable, maxNames))
-			}
-		}
-	}
-
 	if is.Sync.Deletions > 0 && was.Sync.Deletions == 0 {
 		c.add(Keys, "Slot "+label, "A key that a program deletes on one node will be destroyed on all.")
 	}

@@ -65,11 +65,9 @@ func TestSettingsThatAreListed(t *testing.T) {
 		kind          Kind
 		subject, want string
 	}{
-		{withSlot(off, func(s *fsm.Slot) { s.Sync.Seal = true }), Final, "Slot Slot01", "become non-extractable"},
 		{withSlot(off, func(s *fsm.Slot) { s.Sync.Deletions = 60 }), Keys, "Slot Slot01", "will be destroyed on all"},
 		{withSlot(off, func(s *fsm.Slot) { s.Isolated = true }), Programs, "Slot Slot01", "only with a role that names it"},
 		{withMode(off, fsm.Manual), Next, "Slot Slot01", "Stays closed after each restart of node1"},
-		{withClient(off, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSeal} }), Final, "Client web", "become non-extractable"},
 		{changed(off, func(s *fsm.State) { s.Backup.Cards.Need = 2 }), Final, "Backups need smart cards", "The recovery code alone never again"},
 	} {
 		t.Run(c.want, func(t *testing.T) {

@@ -134,6 +134,8 @@ func (c *comparison) compareSlot(label string) {
 	c.compareBackups(label)
 	c.compareSettings(label)
 	c.compareIsolation(label)
+	c.compareSync(label)
+	c.compareSealing(label)
 }
 
 // hiddenEffects says what a kind of consequence means for slots that the actor does not see.

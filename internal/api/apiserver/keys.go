@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -57,7 +58,9 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	defer cancel()
 	details, err := c.m.Keys.Details(ctx, q.Slot, fp)
 	s := c.m.State()
+	order, _ := sealing.OrderOf(s, q.Slot, fp)
 	return api.GetKeyResponse{
+		SealOrder:  order.SealOrder,
 		KeyDetails: details,
 		Use:        s.KeyKind(q.Slot, fp),
 		BackedUp:   catalog.FallbackOf(s, q.Slot, fp),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/access/explain"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -204,16 +205,38 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 	setIfGiven(&p.Data, q.Data)
 	setIfGiven(&p.Certificates, q.Certificates)
 	setIfGiven(&p.Deletions, q.DeletionsAfter)
+
+	var keep []string
+	setIfGiven(&keep, q.KeepExtractable)
 	if q.DryRun {
-		foresight, err := c.m.Sync.Foresee(q.Slot, p)
+		foresight, err := foreseeSyncPolicy(c, q.Slot, p, keep)
 		return api.SetSyncPolicyResponse{Second: &foresight}, err
 	}
 
-	if err := c.m.Sync.SetPolicy(c.ctx, c.actor, q.Slot, p, cmp.Or(q.Version, &current.Version)); err != nil {
+	if err := c.m.Sync.SetPolicyKeeping(c.ctx, c.actor, q.Slot, p, cmp.Or(q.Version, &current.Version), keep); err != nil {
 		return api.SetSyncPolicyResponse{}, err
 	}
 	changed, err := getSyncPolicy(c, q.SlotRef)
 	return api.SetSyncPolicyResponse{First: &changed}, err
+}
+
+// foreseeSyncPolicy returns the review of a policy, with the state of each missing key. It proposes no command.
+func foreseeSyncPolicy(c *call, label string, p fsm.SyncPolicy, keep []string) (keysync.Foresight, error) {
+	change, err := c.m.Sync.PolicyChange(label, p, keep)
+	if err != nil {
+		return keysync.Foresight{}, err
+	}
+
+	foresight := c.m.Sync.ForeseeChange(change)
+	gate := review.Gate{Node: c.m.Name(), Peers: c.m.Peers, Log: c.m, DryRun: true}
+	err = c.m.State().Review(gate.Guard(c.ctx), change, c.actor)
+	r, reviewed := review.Of(err)
+	if !reviewed {
+		return foresight, err
+	}
+
+	foresight.Review = r
+	return foresight, nil
 }
 
 func getWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {

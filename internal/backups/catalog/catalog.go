@@ -310,7 +310,7 @@ func (c Catalog) edition(slot, fingerprint string) edition {
 	return edition{}
 }
 
-// Closing a slot, or sealing a key (making it non-extractable), keeps keys out of later backups. Before either, a local backup suffices
+// Closing a slot keeps keys out of later backups until it is activated again. Before that, a local backup suffices
 // only if no remote one is possible.
 
 // Unsaved returns the keys of a slot that a backup of a node would protect better than they are now. c is the catalog of that node,
@@ -327,7 +327,7 @@ func (c Catalog) Unsaved(s *fsm.State, node, slot string, remote bool) []Key {
 	})
 }
 
-// Sealable returns the keys among fingerprints whose backup is good enough to be their last.
+// Sealable returns the keys among fingerprints whose backup is good enough for closing their slot. Sealing needs SavedElsewhere.
 func Sealable(s *fsm.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {

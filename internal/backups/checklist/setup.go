@@ -164,13 +164,28 @@ func (f inputs) held() []string {
 	}
 
 	add("making keys non-extractable", func(s fsm.Slot) bool {
-		unsealed := func(node string) bool { return len(f.s.Unsealed(s.Label, node)) > 0 }
-		return s.Sync.Seal || slices.ContainsFunc(slices.Collect(maps.Keys(s.Seats)), unsealed)
+		return s.Sync.Seal || f.awaitsSealing(s.Label)
 	})
 	add("replacing authentication codes by schedule", func(s fsm.Slot) bool { return s.RotateEvery > 0 })
 	add("following deletions", func(s fsm.Slot) bool { return s.Sync.Deletions > 0 })
 	add("destroying keys by earlier orders", func(s fsm.Slot) bool { return ordered[s.Label] })
 	return list
+}
+
+// awaitsSealing reports whether an extractable key of a slot has an order to become non-extractable.
+func (f inputs) awaitsSealing(label string) bool {
+	if !fsm.MayHaveSealOrders(f.s, label) {
+		return false
+	}
+
+	for _, inv := range f.s.Keys[label] {
+		for _, h := range inv.Keys {
+			if _, ordered := fsm.SealOrderOf(f.s, label, h); ordered && h.Extractable {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // command returns a command line, with its arguments quoted for a shell.

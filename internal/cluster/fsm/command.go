@@ -309,5 +309,6 @@ func Next(s *State, index uint64, e *LogEntry) (*State, error) {
 		return &next, refusal
 	}
 	next.trackKeys(s, e.Command, m)
+	next.trackSeals(s, e.Command, m)
 	return &next, nil
 }

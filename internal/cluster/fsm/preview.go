@@ -81,6 +81,7 @@ func (s *State) Preview(cmd Command, actor Actor, nodes, offline []string, now t
 		p.Access = s.addedAccess(cmd, m)
 	}
 
+	p.After.trackSeals(s, cmd, m)
 	hidden := s.hiddenFrom(actor)
 	p.Access = slices.DeleteFunc(p.Access, func(c access.Change) bool {
 		return c.Barred || slices.Contains(hidden, c.Slot) || slices.Contains(hidden, c.From)

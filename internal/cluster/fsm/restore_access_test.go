@@ -113,8 +113,9 @@ func TestRestoredKeyIsSealedAgain(t *testing.T) {
 	clusterRestored := play(t, restoreOn(t, before, "node1", "anna"), newToken("101"), reports(open, back))
 
 	for name, s := range map[string]*State{"the keys": keysRestored, "the cluster": clusterRestored} {
-		if got := s.Unsealed("rootca", "node1"); !slices.Equal(got, []string{sealed.Fingerprint}) {
-			t.Errorf("after a restore of %s: %q", name, got)
+		order, _ := SealOrderOf(s, "rootca", back)
+		if _, ordered := SealOrderOf(s, "rootca", open); ordered || order.Cause != SealForRestore || !order.Backup {
+			t.Errorf("after a restore of %s: %+v", name, s.Seals)
 		}
 	}
 }

@@ -36,7 +36,8 @@ func checklistAll(s *State) {
 	slot.Access.Grants = []LostGrant{{Way: "role", Name: "anna", Members: ListOf("anna"), Together: 2, Approvals: 1, Terms: "digest"}}
 	slot.Accepted = []string{"digest"}
 	slot.Creating = []string{"node9"}
-	s.Reseals = map[string]Reseal{"key-1 payments": {Slot: "payments", Key: "key-1"}}
+	s.Seals = map[string]SealOrder{"key-1 payments": {Slot: "payments", Key: "key-1", Cause: SealForRestore, By: "console/root", Time: epoch,
+		Tokens: 1, Backup: true, Begun: true}}
 	after.Slots["payments"] = slot
 	after.Seq = 1
 	after.Rehearsal = true

@@ -154,6 +154,7 @@ func (c *ExpectKeys) apply(s *State, m Meta) error {
 		slot.Keys[e.Fingerprint] = c.merge(slot.Keys, e)
 	}
 
+	s.orderLostSeals(c.Slot, after.Slots[c.Slot].Keys, slot.Keys)
 	after.Slots = with(after.Slots, c.Slot, slot)
 	s.Backup.After = &after
 	if len(c.Keys) > 0 {

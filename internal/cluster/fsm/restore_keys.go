@@ -50,7 +50,8 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 		}
 	}
 
-	s.orderReseals(p)
+	sealed := slices.DeleteFunc(slices.Clone(p.Keys), func(fp string) bool { return !WasSealed(s, p.Slot, fp) })
+	s.orderSealsAgain(p.Slot, sealed, m.Actor.String(), m.Time)
 	s.keepCopies(p.Slot, p.Keys...)
 	return nil
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/access"
@@ -14,16 +13,10 @@ import (
 // ProtocolProtections is the first protocol in which a restore records the protections of keys, and the access to slots.
 const ProtocolProtections = 7
 
-// A Reseal is the order to make a restored key non-extractable again. It outlives the key, because the key may be restored once more.
-type Reseal struct {
-	Slot string `json:"slot"`
-	Key  string `json:"key"` // fingerprint
-}
-
 // addProtections completes the records of a slot's keys, in place. It keeps what an unfinished restore has recorded.
 func (s *State) addProtections(label string, keys map[string]LostKey) {
 	for fp, k := range keys {
-		k.Sealed = s.wasSealed(label, fp) || s.SealRequested(label, fp) // the last backup of a key is from just before it was sealed
+		k.Sealed = WasSealed(s, label, fp) || s.sealedForClient(label, fp) // the last backup of a key is from just before it was sealed
 		if earlier, awaited := s.lostSlot(label).Keys[fp]; awaited && (s.Unfinished() || !s.listsKey(label, fp)) {
 			k.Guard = earlier.Guard
 			k.Only = earlier.Only
@@ -132,62 +125,4 @@ func (s *State) weakenedKeys(slot Slot, node string, keys []ActKey) (changes []a
 		}
 	}
 	return changes
-}
-
-// wasSealed reports whether a key is to be sealed again, has no extractable copy, or was not extractable when its last copy went.
-func (s *State) wasSealed(label, fp string) bool {
-	if s.SealsAgain(label, fp) {
-		return true
-	}
-
-	holders := s.holdersOf(label, fp)
-	if len(holders) == 0 {
-		last, absent := s.AbsentKey(label, fp)
-		return absent && !last.Extractable
-	}
-	return !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[label][node].Keys[fp].Extractable })
-}
-
-// orderReseals orders a Reseal for each key of a package from a backup that was non-extractable.
-func (s *State) orderReseals(p *Package) {
-	if s.Protocol() < ProtocolProtections {
-		return
-	}
-
-	orders := map[string]Reseal{}
-	for _, fp := range p.Keys {
-		if s.wasSealed(p.Slot, fp) {
-			orders[destructionName(p.Slot, fp)] = Reseal{Slot: p.Slot, Key: fp}
-		}
-	}
-	if len(orders) > 0 {
-		maps.Copy(orders, s.Reseals)
-		s.Reseals = orders
-	}
-}
-
-// SealsAgain reports whether a key was non-extractable before it was restored, and is to become so again.
-func (s *State) SealsAgain(label, fp string) bool {
-	if s.lostSlot(label).Keys[fp].Sealed {
-		return true
-	}
-	return len(s.Reseals) > 0 && s.Reseals[destructionName(label, fp)].Key != ""
-}
-
-// Unsealed returns the keys on the token of a node that are to be sealed again and are still extractable, in order.
-func (s *State) Unsealed(label, node string) (prints []string) {
-	held := s.Keys[label][node].Keys
-	for _, r := range s.Reseals {
-		if r.Slot == label && held[r.Key].Extractable {
-			prints = append(prints, r.Key)
-		}
-	}
-	for fp, k := range s.lostSlot(label).Keys {
-		if k.Sealed && held[fp].Extractable {
-			prints = append(prints, fp)
-		}
-	}
-
-	slices.Sort(prints)
-	return slices.Compact(prints)
 }

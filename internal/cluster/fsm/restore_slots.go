@@ -41,7 +41,7 @@ type LostKey struct {
 
 	Guard  string       `json:"guard,omitempty" since:"7"`  // Manual or Shared: the mode of the least protected token that had it; else empty
 	Only   List[string] `json:"only,omitzero" since:"7"`    // the nodes that had it, if it was not copied automatically and others lacked it
-	Sealed bool         `json:"sealed,omitempty" since:"7"` // it was non-extractable, or its client was about to have it made so
+	Sealed bool         `json:"sealed,omitempty" since:"7"` // it was non-extractable, or about to become so for its client; see SealOrder
 }
 
 // A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
@@ -87,6 +87,7 @@ func (s *State) recordLostCluster(lost *State, node string) {
 		if s.Protocol() >= ProtocolProtections {
 			record.Access = LostAccessOf(lost, label)
 			lost.addProtections(label, record.Keys)
+			s.orderLostSeals(label, nil, record.Keys)
 		}
 		after.Slots = with(after.Slots, label, record)
 	}

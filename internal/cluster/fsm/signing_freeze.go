@@ -64,10 +64,10 @@ func (s *State) CheckFreeze(slot, fingerprint string, now time.Time) error {
 	if s.Slots[slot].Sync.Seal {
 		return Errorf(Conflict, "slot %q seals its keys, and a key with CKA_MODIFIABLE=false cannot be sealed", slot)
 	}
-	if s.SealsAgain(slot, fingerprint) {
+	if s.Seals[destructionName(slot, fingerprint)].Cause == SealForRestore {
 		return Errorf(Conflict, "the key was non-extractable before it was restored, and could not become so again with CKA_MODIFIABLE=false")
 	}
-	if s.SealRequested(slot, fingerprint) {
+	if s.sealedForClient(slot, fingerprint) {
 		return Errorf(Conflict, "a key with CKA_MODIFIABLE=false stays extractable: leave it modifiable, or take the right %q from its client", RightSeal)
 	}
 	for _, inv := range s.Keys[slot] {

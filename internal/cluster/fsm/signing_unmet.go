@@ -8,7 +8,7 @@ import (
 )
 
 // A PKCS#11 client can ask for attributes that its new key does not get, such as CKA_EXTRACTABLE=false. This file records those
-// attributes, and decides whether the key is made non-extractable (sealed) later.
+// attributes. Such a request leads to a SealOrder if the client has the right.
 
 const (
 	// ProtocolUnmet is the first protocol with State.Unmet and RightSeal.
@@ -24,8 +24,8 @@ const (
 	keptUnmet = 10_000
 )
 
-// Unmet records the attributes that a client has asked for, and that its new key did not get. It outlives the key, so that a
-// restored one is sealed again.
+// Unmet records the attributes that a client has asked for, and that its new key did not get. It outlives the key, which may be
+// restored.
 type Unmet struct {
 	Slot       string   `json:"slot"`
 	Key        string   `json:"key"`                // fingerprint
@@ -57,12 +57,12 @@ func (s *State) UnmetOf(slot, fp string) Unmet {
 	return u
 }
 
-// SealsIn reports whether keys in a slot are sealed if the client has asked for that.
+// SealsIn reports whether the client's requests to seal keys in a slot become orders.
 func (c SigningClient) SealsIn(slot string) bool {
 	return c.Slot == slot && !c.Suspended && c.May(RightSeal)
 }
 
-// SealRequested reports whether a key is to be sealed for the client that has created it.
+// SealRequested reports whether the client that has created a key has asked to seal it, and has that right now. An order outlasts both.
 func (s *State) SealRequested(slot, fp string) bool {
 	u := s.Unmet[destructionName(slot, fp)]
 	return u.Sealable && s.SigningClients[u.Client].SealsIn(slot)

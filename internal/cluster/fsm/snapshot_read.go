@@ -123,8 +123,8 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Vanished, raw.Key, raw.Value)
 	case "unmet":
 		return set(&s.Unmet, raw.Key, raw.Value)
-	case "reseal":
-		return set(&s.Reseals, raw.Key, raw.Value)
+	case "seal":
+		return set(&s.Seals, raw.Key, raw.Value)
 	case "uncertified":
 		return set(&s.Uncertified, raw.Key, raw.Value)
 	case "tested":

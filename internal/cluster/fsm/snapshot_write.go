@@ -169,5 +169,5 @@ func (s *State) encodeLost(w *recordWriter) {
 	putAll(w, "vanished", s.Vanished)
 	putAll(w, "uncertified", s.Uncertified)
 	putAll(w, "unmet", s.Unmet)
-	putAll(w, "reseal", s.Reseals)
+	putAll(w, "seal", s.Seals)
 }

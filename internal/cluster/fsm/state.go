@@ -43,7 +43,7 @@ type State struct {
 
 	Unmet map[string]Unmet `json:"unmet,omitempty" since:"6"` // likewise: keys that lack attributes which their clients have asked for
 
-	Reseals map[string]Reseal `json:"reseals,omitempty" since:"7"` // likewise: restored keys that are to be made non-extractable again
+	Seals map[string]SealOrder `json:"seals,omitempty" since:"7"` // likewise: keys that are to be, or have been, made non-extractable
 
 	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
 

@@ -131,6 +131,8 @@ type SetSync struct {
 	Slot     string     `json:"slot"`
 	Sync     SyncPolicy `json:"sync"`               // Set, By and Version are set by apply
 	Replaces *uint64    `json:"replaces,omitempty"` // the version that its author saw
+
+	KeepExtractable List[string] `json:"keep_extractable,omitzero" since:"7"` // fingerprints of keys whose orders to seal it withdraws; see trackSeals
 }
 
 func (c *SetSync) Kind() string { return slotSync }
@@ -144,10 +146,22 @@ func (c *SetSync) rules() rules {
 }
 
 func (c *SetSync) describe() (string, string) {
-	return "slot/" + c.Slot, clipTo(c.Sync.Words(), maxText-10)
+	words := c.Sync.Words()
+	if kept := c.KeepExtractable.Items(); len(kept) > 0 {
+		words += "; keeps " + plural(len(kept), "key") + " extractable: " + strings.Join(kept, " ")
+	}
+	return "slot/" + c.Slot, clipTo(words, maxText-10)
 }
 
-func (c *SetSync) validate() error { return check(checkLabel(c.Slot), CheckSync(c.Sync)) }
+func (c *SetSync) validate() error {
+	kept := c.KeepExtractable.Items()
+	for _, fp := range kept {
+		if err := checkToken("key fingerprint", fp); err != nil {
+			return err
+		}
+	}
+	return check(checkLabel(c.Slot), CheckSync(c.Sync), checkRange("number of keys that stay extractable", len(kept), 0, MaxActKeys))
+}
 
 func (c *SetSync) apply(s *State, m Meta) error {
 	slot, err := s.slot(c.Slot)

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/keys/p11uri"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -45,6 +46,7 @@ type KeyView struct {
 	BackedUp catalog.Fallback
 	Backup   words.Mark
 	Sealing  string // what it waits for before it is made non-extractable
+	Ordered  string // who has ordered that
 	Unmet    fsm.Unmet
 
 	Revoked *issuing.Revoked   // of its current certificate
@@ -116,6 +118,8 @@ func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v := KeyView{Key: newCoverageRow(s, keyRowStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), ActiveOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	order, _ := sealing.OrderOf(s.State, d.Slot, d.Key.Fingerprint)
+	v.Ordered = words.SealOrdered(order.SealOrder)
 	v.Backup, v.Updating = s.BackupMark(v.BackedUp.Key), s.Updating(&d.KeyCoverage)
 	if v.Updating {
 		v.Details.Unlike = slices.DeleteFunc(slices.Clone(d.Unlike), func(u coverage.Unlike) bool { return u.Attribute == "label" || u.Attribute == "ID" })

@@ -1,7 +1,6 @@
 package keypages
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// How the keys of a slot travel: what holds, and a form that shows what would move before it changes anything.
+// This file has the page of a slot's synchronization settings.
 
 // A travelChoice is the choice of how keys travel, where a slot is made and where that is changed.
 type travelChoice struct {
@@ -39,17 +39,23 @@ type SlotSyncView struct {
 	Fields   *base.Form // what the form shows
 	Nodes    []syncNode
 	Types    []string
-	Foreseen *keysync.Foresight // what the policy in Fields would do
-	Then     []wayCount
-	Sealing  bool // it would seal keys, and the present one does not
-	Same     bool // nothing would be another
-	Approval bool // the change waits for others
-	Deleting bool // deletions would follow, and do not now
-	Waiting  int  // keys that wait for a person
+	Waiting  int // keys that wait for a person
 	Objects  []DataRow
 	Unsealed bool // the module here cannot make keys not extractable
-	NoCode   bool // no backup can be created
+	Orders   []OrderRow
+	More     int // orders that have no row
 }
+
+// An OrderRow is a key that waits to become non-extractable.
+type OrderRow struct {
+	Key, Name string
+	Path      string
+	Ordered   string // by whom
+	Progress  string
+}
+
+// maxOrderRows limits the keys that the page lists as waiting to become non-extractable.
+const maxOrderRows = 50
 
 // A DataRow is a public data object, and the first of the nodes where it is not as it should be.
 type DataRow struct {
@@ -95,18 +101,18 @@ type syncNode struct {
 
 // A wayCount is how many keys have the same way, once for each node that lacks them.
 type wayCount struct {
-	State     coverage.WayState
-	Now, Then int
+	State coverage.WayState
+	Now   int
 }
 
 // WayOrder is the order in which people read what becomes of keys.
 var WayOrder = []coverage.WayState{coverage.WayDue, coverage.WayGoing, coverage.WayReleases, coverage.WayByHand, coverage.WayByDevice, coverage.WayWaits, coverage.WayBlocked, coverage.WayRemoved, coverage.WayDeleted, keysync.WayOutside}
 
-func countedWays(now, then map[coverage.WayState]int) []wayCount {
+func countedWays(now map[coverage.WayState]int) []wayCount {
 	var list []wayCount
 	for _, s := range WayOrder {
-		if now[s]+then[s] > 0 {
-			list = append(list, wayCount{s, now[s], then[s]})
+		if now[s] > 0 {
+			list = append(list, wayCount{s, now[s]})
 		}
 	}
 	return list
@@ -114,32 +120,29 @@ func countedWays(now, then map[coverage.WayState]int) []wayCount {
 
 func slotSyncPage(c *base.Call) error {
 	label := c.Param("label")
-	return showSlotSync(c, label, nil, nil)
+	return showSlotSync(c, label, nil)
 }
 
-// showSlotSync shows the policy, with a form that was not accepted or what it would do.
-func showSlotSync(c *base.Call, label string, f *base.Form, seen *keysync.Foresight) error {
+// showSlotSync shows the policy, with a form that was not accepted.
+func showSlotSync(c *base.Call, label string, f *base.Form) error {
 	p, err := c.Member.Sync.Policy(label)
 	if err != nil {
 		return err
 	}
-	s := c.Look()
-	v := NewSlotSyncView(s, p, f, seen)
-	v.Approval = seen != nil && s.State.NeedsApproval(&fsm.SetSync{Slot: label, Sync: seen.Policy}, c.Actor, s.Node, s.Now)
+	v := NewSlotSyncView(c.Look(), p, f)
 	return c.Show(base.Page{Name: "slotsync", Title: "Key synchronization of " + label, Nav: "/slots",
 		Crumbs: []base.Crumb{{Text: "Slot " + label, Path: paths.Slot(label)}}, Form: f, Data: v})
 }
 
-// NewSlotSyncView returns the data of the page of a slot's synchronization. seen is the preview of a change, or nil.
-func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form, seen *keysync.Foresight) SlotSyncView {
-	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: fsm.KeyFamilies(), Foreseen: seen}
+// NewSlotSyncView returns the data of the page of a slot's synchronization.
+func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form) SlotSyncView {
+	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways), Fields: f, Types: fsm.KeyFamilies()}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = PolicyForm(p)
 		if p.BackupFirst || !p.Seal && s.State.Protocol() >= catalog.Protocol {
 			v.Fields.Values.Set("backup_first", "yes")
 		}
 	}
-	v.NoCode = !catalog.Possible(s.State)
 	for _, name := range s.Names() {
 		_, seated := s.State.Slots[p.Slot].Seats[name]
 		v.Nodes = append(v.Nodes, syncNode{name, seated})
@@ -149,24 +152,14 @@ func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form, s
 	for _, d := range p.Objects {
 		v.Objects = append(v.Objects, NewDataRow(d))
 	}
-	if seen != nil {
-		v.Then = countedWays(seen.Now, seen.Then)
-		v.Sealing = sealsMore(seen.Policy, p.SyncPolicy)
-		v.Deleting = seen.Policy.Deletions > 0 && p.Deletions == 0
-		v.Same = samePolicy(seen.Policy, p.SyncPolicy)
+
+	orders := sealing.Orders(s.State, p.Slot)
+	v.More = max(0, len(orders)-maxOrderRows)
+	for _, o := range orders[:len(orders)-v.More] {
+		v.Orders = append(v.Orders, OrderRow{Key: o.Key, Name: o.Name, Path: paths.Key(p.Slot, o.Key),
+			Ordered: words.SealOrdered(o.SealOrder), Progress: o.Progress(s.State)})
 	}
 	return v
-}
-
-// sealsMore reports whether a policy seals keys that the one before does not.
-func sealsMore(p, was fsm.SyncPolicy) bool {
-	return p.Seal && (!was.Seal || was.BackupFirst && !p.BackupFirst)
-}
-
-// samePolicy tells whether two policies say the same.
-func samePolicy(a, b fsm.SyncPolicy) bool {
-	return cmp.Or(a.Mode, fsm.ByHand) == cmp.Or(b.Mode, fsm.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
-		a.Most == b.Most && a.Seal == b.Seal && a.BackupFirst == b.BackupFirst && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
 }
 
 // usualDelay leaves a day to notice that a key was deleted by mistake.
@@ -244,38 +237,25 @@ func policyOfForm(f *base.Form) fsm.SyncPolicy {
 	return p
 }
 
-// setSlotSync shows what a policy would do, and sets it when asked again.
+// setSlotSync changes the settings. Only step=set does so: other values have asked for a preview, and must change nothing.
 func setSlotSync(c *base.Call) error {
 	label := c.Param("label")
 	f := c.ReadForm("policy")
-	if f.Text("step") == "edit" {
-		f.Status = 0
-		return showSlotSync(c, label, f, nil)
-	}
 	version, err := f.Version("version")
 	if err != nil {
 		return err
 	}
+
 	p := policyOfForm(f)
 	if !f.OK() {
-		return showSlotSync(c, label, f, nil)
-	}
-	seen, err := c.Member.Sync.Foresee(label, p)
-	if err != nil {
-		return refusedPolicy(c, label, f, err)
-	}
-	was := c.Member.State().Slots[label].Sync
-	if version != nil && *version != was.Version {
-		return refusedPolicy(c, label, f, &fsm.Error{Code: fsm.Changed, Message: fmt.Sprintf("somebody has changed the key synchronization of slot %q since you opened the page, so nothing was done: check the current settings", label)})
+		return showSlotSync(c, label, f)
 	}
 	if f.Text("step") != "set" {
-		return showSlotSync(c, label, f, &seen)
+		f.Status = 0
+		return showSlotSync(c, label, f)
 	}
-	if sealsMore(p, was) && f.Text("confirm") != label {
-		f.Fail("confirm", "To confirm, type the label of the slot: %s. Keyferry can never copy non-extractable keys again.", label)
-		return showSlotSync(c, label, f, &seen)
-	}
-	if err := c.Member.Sync.SetPolicy(c.Request().Context(), c.Actor, label, p, version); err != nil {
+
+	if err := c.Member.Sync.SetPolicyKeeping(c.Request().Context(), c.Actor, label, p, version, f.Values["keep"]); err != nil {
 		return refusedPolicy(c, label, f, err)
 	}
 	return c.Done(paths.SlotSync(label), fmt.Sprintf("The key synchronization of slot %s has been changed on every node.", label))
@@ -287,7 +267,7 @@ func refusedPolicy(c *base.Call, label string, f *base.Form, err error) error {
 		for field := range f.Values {
 			f.Values.Del(field)
 		}
-		return showSlotSync(c, label, f, nil)
+		return showSlotSync(c, label, f)
 	}
-	return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showSlotSync(c, label, f, nil) })
+	return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showSlotSync(c, label, f) })
 }

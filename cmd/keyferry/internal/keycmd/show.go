@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -37,6 +38,9 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	backupRows(d.BackedUp.Key, row)
 	if d.Sealing != "" {
 		row("Non-extractable", "not yet: "+d.Sealing)
+	}
+	if ordered := words.SealOrdered(d.SealOrder); ordered != "" {
+		row("Ordered", ordered)
 	}
 	if u := d.Unmet; u.Client != "" {
 		row("Not as requested", "the client "+u.Client+" asked for "+strings.Join(u.Attributes, ", "))

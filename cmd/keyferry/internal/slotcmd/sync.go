@@ -48,18 +48,23 @@ program deletes on one node is deleted on the others after this time, unless som
 ("keyferry sync keep"). With "stay" the others keep it. Setting a time needs the same approvals
 as destroying and removing keys.
 
---non-extractable cannot be undone. As soon as all participating nodes have a key, it is made
-non-extractable on all of them. Keyferry can then never copy it again, not even to a new node or a backup.
+--non-extractable orders each key to become non-extractable as soon as all participating nodes
+have it. That cannot be undone: Keyferry can never copy the key again, not even to a new node or a
+backup. --non-extractable=false withdraws those of its orders that no node has carried out.
 
-With --backup-first, that happens only once a stored backup restores it: on another machine, if
-a participating node has such a destination. That backup is its last: it lacks later certificates
-and names, and opens only with the recovery code and smart cards of that time. Without the flag,
---non-extractable asks at a terminal; otherwise it does not wait, and new keys will usually be in no backup.`
+With --backup-first, a key also waits for a backup on another machine. That backup is its last: it
+lacks later certificates and names, and opens only with the recovery code and smart cards of that
+time. Without the flag, --non-extractable asks at a terminal; otherwise it does not wait, and new
+keys will usually be in no backup.
+
+--keep-extractable withdraws the order for one key, also if a client or a restore has given it.
+"keyferry keys show" says who has given an order, and what it waits for.`
 
 func slotSync(a *base.App) *cobra.Command {
 	var mode, nodes, types, deletions string
 	var most, ready int
-	var seal, backupFirst, dryRun bool
+	var seal, backupFirst bool
+	var keep []string
 	var replaces uint64
 	c := &cobra.Command{
 		Use:     "sync SLOT",
@@ -82,12 +87,13 @@ func slotSync(a *base.App) *cobra.Command {
 				BackupFirst: base.IfChanged(c, "backup-first", backupFirst),
 				Ready:       base.IfChanged(c, "ready", ready),
 				Version:     base.IfChanged(c, "replaces", replaces),
-				DryRun:      dryRun,
+
+				KeepExtractable: base.IfChanged(c, "keep-extractable", keep),
 			}
 			if err := readDataRules(c, deletions, &q); err != nil {
 				return err
 			}
-			if seal && !dryRun && q.BackupFirst == nil && a.IsTerminal() {
+			if seal && !a.Review.DryRun && q.BackupFirst == nil && a.IsTerminal() {
 				first, err := askBackupFirst(c.Context(), a, args[0])
 				if err != nil {
 					return err
@@ -105,7 +111,8 @@ func slotSync(a *base.App) *cobra.Command {
 	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(fsm.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
 	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
-	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a stored backup restores it")
+	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a backup on another machine restores it")
+	c.Flags().StringArrayVar(&keep, "keep-extractable", nil, "withdraw the order to make this `key` non-extractable; can be repeated")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
 	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
 	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
@@ -113,13 +120,8 @@ func slotSync(a *base.App) *cobra.Command {
 	base.SetChoices(c, "certificates", "on", "off")
 	c.Flags().StringVar(&deletions, "deletions", "", "when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the settings if their `version` is still this one")
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be copied, and change nothing")
 	return c
 }
-
-// lastBackup is what people must know of the backup of a sealed key.
-const lastBackup = "The backup before a key is made non-extractable is its last: it lacks later certificates and names, " +
-	"and opens only with the recovery code and smart cards of that time."
 
 // askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
 func askBackupFirst(ctx context.Context, a *base.App, label string) (bool, error) {
@@ -127,7 +129,6 @@ func askBackupFirst(ctx context.Context, a *base.App, label string) (bool, error
 	if err != nil || p.Seal {
 		return false, err
 	}
-	fmt.Fprintln(a.Err, "Keyferry cannot back up a non-extractable key. "+lastBackup)
 	return a.Offer("Back up each key before it is made non-extractable?")
 }
 
@@ -173,33 +174,39 @@ func allOr(s string) []string {
 	return strings.Split(s, ",")
 }
 
-// setPolicy changes a policy, or looks what the change would do, or shows it as it is.
+// setPolicy changes a policy, or shows it if the request changes nothing.
 func setPolicy(ctx context.Context, a *base.App, q api.SetSyncPolicyRequest) error {
-	if q == (api.SetSyncPolicyRequest{SlotRef: q.SlotRef}) {
+	if a.Review.DryRun && a.Format == base.FormatJSON {
+		return printDryRun(ctx, a, q)
+	}
+
+	if q == (api.SetSyncPolicyRequest{SlotRef: q.SlotRef}) && !a.Review.DryRun {
 		p, err := api.GetSyncPolicy.Call(ctx, a.Client(), q.SlotRef)
 		return a.Show(p, err, func(row func(...any)) { policyTable(p, row) })
 	}
+
 	r, err := api.SetSyncPolicy.Call(ctx, a.Client(), q)
 	if err != nil {
 		return err
 	}
-	if q.DryRun {
-		return a.Print(r.Second, func(row func(...any)) { foresightTable(*r.Second, row) })
+	return a.Print(*r.First, func(row func(...any)) { policyTable(*r.First, row) })
+}
+
+// printDryRun prints the JSON of --dry-run, which has the state of each missing key in addition to the review.
+func printDryRun(ctx context.Context, a *base.App, q api.SetSyncPolicyRequest) error {
+	q.DryRun = true
+	r, err := api.SetSyncPolicy.Call(ctx, a.Client().Reviewing(nil), q)
+	if err != nil {
+		return err
 	}
-	p := *r.First
-	if p.Seal && !p.BackupFirst && (q.BackupFirst != nil || q.Seal != nil) {
-		fmt.Fprintln(a.Err, "Warning: keys are made non-extractable without waiting for a backup, "+
-			"so those that no backup contains by then will be in no backup. "+
-			"To wait for one, use --backup-first.")
-	}
-	return a.Print(p, func(row func(...any)) { policyTable(p, row) })
+	return a.Print(r.Second, nil)
 }
 
 func policyTable(p keysync.SlotSync, row func(...any)) {
 	row("Slot", p.Slot)
 	policyRows(p.SyncPolicy, row)
 	if p.AwaitBackup > 0 {
-		row("Still extractable", base.Count(p.AwaitBackup, "key")+`, waiting for a backup: see "keyferry backup coverage"`)
+		row("Still extractable", base.Count(p.AwaitBackup, "key")+`, waiting for a backup on another machine: see "keyferry backup coverage"`)
 	}
 	row("Participating now", base.OrDash(strings.Join(p.Takes, ", ")))
 	if len(p.Replicated) > 0 {
@@ -233,38 +240,7 @@ func policyRows(p fsm.SyncPolicy, row func(...any)) {
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
 	row("Made non-extractable", map[bool]string{true: "yes: once all participating nodes have a key, Keyferry can never copy it again", false: "no"}[p.Seal])
 	if p.Seal {
-		row("Backed up first", map[bool]string{true: "yes. " + lastBackup, false: "no"}[p.BackupFirst])
+		row("Backed up first", map[bool]string{true: "yes, on another machine", false: "no: new keys will be in no backup, unless one is created in time"}[p.BackupFirst])
 	}
 	row("Ready", cmp.Or(map[bool]string{true: "on " + base.Count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))
-}
-
-func foresightTable(f keysync.Foresight, row func(...any)) {
-	row("Nothing was changed. The synchronization settings of slot " + f.Slot + " would be:")
-	policyRows(f.Policy, row)
-	row("")
-	if len(f.Ways) == 0 {
-		row("No node lacks a key.")
-	}
-	for _, state := range slices.Sorted(maps.Keys(f.Then)) {
-		row(fmt.Sprintf("%d %s", f.Then[state], state), fmt.Sprintf("now %d", f.Now[state]))
-	}
-	if f.Sealed > 0 {
-		row(base.Count(f.Sealed, "key")+" made non-extractable immediately", "cannot be undone")
-	}
-	if f.SealedUnsaved > 0 {
-		row(base.Count(f.SealedUnsaved, "key")+" made non-extractable without a current backup", "--backup-first waits for one")
-	}
-	if f.AwaitBackup > 0 {
-		row(base.Count(f.AwaitBackup, "key") + " made non-extractable after a backup")
-	}
-	if len(f.Ways) > 0 {
-		row("")
-		row("KEY", "TYPE", "FINGERPRINT", "TO", "FROM", "NOW", "THEN", "")
-	}
-	for _, w := range f.Ways {
-		row(base.KeyText(w.Key)+map[bool]string{true: " (certificates)"}[w.Certs], w.Key.Type, fmt.Sprintf("%.16s", w.Key.Fingerprint), w.Node, base.OrDash(w.From), w.Now, w.Then, w.Reason)
-	}
-	if f.More > 0 {
-		row(fmt.Sprintf("and %d more", f.More))
-	}
 }

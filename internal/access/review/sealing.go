@@ -1,0 +1,284 @@
+package review
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
+	"github.com/keyferry/keyferry/internal/sys/cow"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// This file lists the keys that an action orders to become non-extractable, and those whose order it lets run. An order often runs a few
+// automatic steps later, after a copy and a backup. So a key is listed if the action meets any condition, unless another needs a person.
+
+const (
+	// maxSealedNames is higher than maxNames, because each of these keys changes for good.
+	maxSealedNames = 100
+
+	noWayBack = "No further node or backup can get a key after that."
+)
+
+// bringsKeys are the acts that put keys on a token from a backup, from escrow or from a package file.
+var bringsKeys = []string{"backup.restore", "escrow.recover", "sync.import"}
+
+// compareSealing lists what the action changes about making the keys of a slot non-extractable.
+func (c *comparison) compareSealing(label string) {
+	before := c.Before.Whole()
+	c.listFutureSeals(label)
+	c.listBroughtSeals(label)
+
+	was := map[string]sealing.Order{}
+	for _, o := range sealing.Orders(before, label) {
+		was[o.Key] = o
+	}
+
+	orders := sealing.Orders(c.After, label)
+	var step sealingStep
+	if len(orders) > 0 {
+		step = c.sealingStep(label)
+	}
+
+	outlooks := map[string][]string{} // the names of keys, by what they still wait for
+	var due []string
+	for _, o := range orders {
+		old, ordered := was[o.Key]
+		delete(was, o.Key)
+		left := step.remaining(o)
+		if len(o.Nodes) == 0 || (ordered && (!step.advances(old, o) || step.needsPerson(o.Key, left))) {
+			continue
+		}
+
+		outlook := sealing.Awaited(left)
+		outlooks[outlook] = append(outlooks[outlook], o.Name)
+		if !o.Backup && !slices.ContainsFunc(left, func(w sealing.Condition) bool { return w.Need == sealing.Backup }) {
+			due = append(due, o.Key)
+		}
+	}
+
+	for _, outlook := range sorted(outlooks) {
+		c.listSeals(label, outlooks[outlook], outlook)
+	}
+	c.listUnsavedSeals(label, due)
+	c.listWithdrawnSeals(label, was)
+}
+
+func (c *comparison) listSeals(label string, names []string, awaited string) {
+	keys := text.Plural(len(names), "key") + " (" + text.Some(names, maxSealedNames) + ")"
+	if awaited == "" {
+		c.add(Final, "Slot "+label, "%s will become non-extractable. "+noWayBack, keys)
+	} else {
+		c.add(Final, "Slot "+label, "%s will become non-extractable after %s. "+noWayBack, keys, awaited)
+	}
+}
+
+// listUnsavedSeals names those among keys that are sealed without waiting for a backup, and have none on another machine.
+func (c *comparison) listUnsavedSeals(label string, prints []string) {
+	if len(prints) == 0 {
+		return
+	}
+
+	saved := catalog.SavedElsewhere(c.After, label)
+	names := map[string]string{}
+	for _, fp := range slices.DeleteFunc(prints, saved) {
+		h := c.After.LastKnown(label, "", fp)
+		names[fp] = cmp.Or(h.Label, h.ID, fp)
+	}
+	if len(names) > 0 {
+		c.add(Keys, "Slot "+label, "No current backup on another machine has %s, and the settings do not wait for one.", someKeys(names))
+	}
+}
+
+// listWithdrawnSeals names the keys that stay extractable. ended has the orders that are not pending after the action.
+func (c *comparison) listWithdrawnSeals(label string, ended map[string]sealing.Order) {
+	names := map[string]string{}
+	for fp, o := range ended {
+		_, destroyed := c.After.Destruction(label, fp)
+		extractable := func(node string) bool { return c.After.Keys[label][node].Keys[fp].Extractable }
+		if !destroyed && slices.ContainsFunc(sorted(c.After.Keys[label]), extractable) {
+			names[fp] = o.Name
+		}
+	}
+	if len(names) > 0 {
+		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can still take a copy of %s, which will stay extractable.", someKeys(names))
+	}
+}
+
+// listFutureSeals says which keys will get orders that do not exist yet.
+func (c *comparison) listFutureSeals(label string) {
+	was := c.Before.Slots[label].Sync
+	slot, stays := c.After.Slots[label]
+	if !stays {
+		return
+	}
+
+	is := slot.Sync
+	moreTypes := len(was.Types) > 0 && (len(is.Types) == 0 || slices.ContainsFunc(is.Types, func(t string) bool { return !slices.Contains(was.Types, t) }))
+	switch changed := is.Seal && (!was.Seal || moreTypes); {
+	case is.Seal && !is.BackupFirst && (changed || was.BackupFirst):
+		c.add(Final, "New keys in slot "+label, "They become non-extractable once all participating nodes have them, without waiting for a backup. "+
+			"Most will be in no backup, and are lost with their HSMs.")
+	case changed:
+		c.add(Final, "New keys in slot "+label, "They become non-extractable once all participating nodes and a backup on another machine have them. "+
+			"That backup is their last: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time.")
+	}
+
+	if is.Seal && label == c.Slot && (c.Act == "key.create" || c.Act == "key.import") {
+		c.listNewKeySeal(label)
+	}
+	if act, _ := c.Command.(*fsm.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
+		c.add(Final, "Keys on the token", "The settings of slot %s make them non-extractable, like its other keys. "+noWayBack, label)
+	}
+
+	if cow.Same(c.Before.Whole().SigningClients, c.After.SigningClients) {
+		return
+	}
+
+	for _, name := range sorted(c.After.SigningClients) {
+		if !c.After.SigningClients[name].SealsIn(label) || c.Before.SigningClients[name].SealsIn(label) {
+			continue
+		}
+
+		c.add(Final, "Client "+name, "Keys that it creates with CKA_EXTRACTABLE=false become non-extractable once they are copied, "+
+			"and backed up on another machine. "+noWayBack)
+		if unable := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Family == "" }); len(unable) > 0 {
+			c.add(Keys, "Slot "+label, "Keys stay extractable on %s, where the HSM cannot change that.", text.Some(unable, maxNames))
+		}
+	}
+}
+
+// listNewKeySeal says that the settings of a slot apply to the key that the action adds. Its type and its final names are not known yet.
+func (c *comparison) listNewKeySeal(label string) {
+	p := c.After.Slots[label].Sync
+	when := "once all participating nodes have it"
+	if p.BackupFirst {
+		when = "once all participating nodes and a backup on another machine have it"
+	}
+	if len(p.Types) > 0 {
+		when += ", if its type is " + strings.Join(p.Types, " or ")
+	}
+	c.add(Final, "The new key", "It becomes non-extractable %s. "+noWayBack, when)
+}
+
+// listBroughtSeals names the keys that the action puts on a token, and that then get an order.
+func (c *comparison) listBroughtSeals(label string) {
+	act, _ := c.Command.(*fsm.BeginAct)
+	if act == nil || label != c.Slot || !slices.Contains(bringsKeys, act.Act) {
+		return
+	}
+
+	var names []string
+	for _, k := range act.Keys.Items() {
+		if _, pending := sealing.OrderOf(c.After, label, k.Fingerprint); pending { // compareSealing lists it
+			continue
+		}
+
+		key := c.After.LastKnown(label, "", k.Fingerprint)
+		key.Fingerprint = k.Fingerprint
+		key.Extractable = true
+		_, ordered := fsm.SealOrderOf(c.After, label, key)
+		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal // the settings may cover its type
+		if ordered || unknown || fsm.WasSealed(c.After, label, k.Fingerprint) {
+			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
+		}
+	}
+
+	if len(names) > 0 {
+		slices.Sort(names)
+		c.listSeals(label, names, "any copies and backups that are still missing")
+	}
+}
+
+// A sealingStep is what an action does toward the conditions of the orders in a slot. Much of that is not in the state after it, because
+// nodes report it later.
+type sealingStep struct {
+	was, is map[fsm.Pair]coverage.WayState // of the copies that nodes lack
+
+	meets []sealing.Need // the kinds of conditions that the action is meant to meet
+	helps []sealing.Need // those that it works toward
+	opens bool           // it makes a token usable, which any order may be waiting for
+}
+
+func (c *comparison) sealingStep(label string) sealingStep {
+	before := c.Before.Whole()
+	step := sealingStep{was: c.wayStates(before, label), is: c.wayStates(c.After, label)}
+	switch here := label == c.Slot; {
+	case c.Act == "backup.create" || c.Act == "backup.drill":
+		step.helps = []sealing.Need{sealing.Backup, sealing.Checklist}
+	case c.Act == "destination.set":
+		step.meets = []sealing.Need{sealing.Destination}
+		step.helps = []sealing.Need{sealing.Backup}
+	case here && c.Act == "slot.create":
+		step.meets = []sealing.Need{sealing.SecondToken}
+		step.helps = []sealing.Need{sealing.Copy, sealing.Checklist}
+	case here && slices.Contains(bringsKeys, c.Act):
+		step.helps = []sealing.Need{sealing.Copy, sealing.Checklist}
+	case here && slices.Contains([]string{"slot.activate", "domain.join", "domain.relock"}, c.Act):
+		step.opens = true
+	}
+
+	if before.Unfinished() && c.After.Unfinished() {
+		switch left := tasksLeft(c.After); {
+		case left == tasksLeft(before):
+		case left == 0:
+			step.meets = append(step.meets, sealing.Checklist)
+		default:
+			step.helps = append(step.helps, sealing.Checklist)
+		}
+	}
+	return step
+}
+
+// tasksLeft counts what the checklist of a restore still asks for.
+func tasksLeft(s *fsm.State) (n int) {
+	for _, item := range checklist.Of(s, nil).Items {
+		n += len(item.Left)
+	}
+	return n
+}
+
+func (c *comparison) wayStates(s *fsm.State, label string) map[fsm.Pair]coverage.WayState {
+	states := map[fsm.Pair]coverage.WayState{}
+	for _, w := range coverage.Ways(s, label, s.Slots[label].Sync, c.now) {
+		if !w.Certs {
+			states[fsm.Pair{Key: w.Key, Node: w.Node}] = w.State
+		}
+	}
+	return states
+}
+
+// remaining returns the conditions of an order that the action does not meet.
+func (s sealingStep) remaining(o sealing.Order) []sealing.Condition {
+	return slices.DeleteFunc(slices.Clone(o.Waits), func(w sealing.Condition) bool { return slices.Contains(s.meets, w.Need) })
+}
+
+// advances reports whether the action brings an order closer to running, or lets it run on more nodes.
+func (s sealingStep) advances(was, is sealing.Order) bool {
+	left := s.remaining(is)
+	met := func(w sealing.Condition) bool {
+		pair := fsm.Pair{Key: is.Key, Node: w.Node}
+		sent := w.Need == sealing.Copy && !underWay(s.was[pair]) && underWay(s.is[pair])
+		return sent || !slices.Contains(left, w) || slices.Contains(s.helps, w.Need)
+	}
+
+	added := func(node string) bool { return !slices.Contains(was.Nodes, node) }
+	return s.opens || slices.ContainsFunc(was.Waits, met) || slices.ContainsFunc(is.Nodes, added)
+}
+
+// underWay reports whether a key gets to a node without a person's decision.
+func underWay(state coverage.WayState) bool {
+	return state == coverage.WayDue || state == coverage.WayGoing || state == coverage.WayWaits
+}
+
+// needsPerson reports whether one of the conditions is met only by a later action, whose review then names the key.
+func (s sealingStep) needsPerson(key string, left []sealing.Condition) bool {
+	return slices.ContainsFunc(left, func(w sealing.Condition) bool {
+		unreleased := w.Need == sealing.Copy && s.is[fsm.Pair{Key: key, Node: w.Node}] == coverage.WayReleases && !slices.Contains(s.helps, w.Need)
+		return unreleased || w.Need == sealing.Mode || w.Need == sealing.SecondToken || w.Need == sealing.Code || w.Need == sealing.Destination
+	})
+}
