@@ -177,6 +177,10 @@ test-race-nodes:
 test-client: deps-test ## Other-programs: a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
 	KEYFERRY_CLIENT=1 $(GO) test -run '^TestRemote$$/^generated_client$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
+test-password-managers: deps-test ## Other-programs: Firefox and Chromium with a saved login must leave the fields for other secrets empty
+	@.ci/install firefox-esr chromium
+	KEYFERRY_PASSWORD_MANAGERS=1 $(GO) test -run '^TestPasswordManagers$$' -count=1 -v -timeout 20m ./webconf
+
 examples: deps-test ## Generated-files: take the missing responses in internal/api/openapi/examples.json from real nodes; delete one there to renew it
 	KEYFERRY_EXAMPLES=1 $(GO) test -run '^TestRecordedAnswers$$' -count=1 ./cmd/keyferry
 	$(MAKE) docs

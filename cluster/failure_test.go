@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -378,5 +381,43 @@ func TestHandOverToFrozen(t *testing.T) {
 			t.Error(err)
 		}
 		w.check()
+	})
+}
+
+// A forwarded change that the leader has lost is sent again also if the same node is elected again.
+func TestSameLeaderAgain(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.grow(3)
+		leader := w.leader()
+		follower := w.follower()
+		term := leader.part.Load().raft.CurrentTerm()
+
+		handOver := func(from, to string) {
+			if err := w.node(from).part.Load().raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error(); err != nil {
+				t.Fatal(err)
+			}
+			w.wait(to+" leads", func() bool { return follower.Status().Leader == to })
+		}
+		handOver(leader.name, follower.name)
+		handOver(follower.name, leader.name)
+
+		p := follower.part.Load()
+		lost := Answer{Error: fsm.Errorf(fsm.Uncertain, "no answer")}
+		settled := follower.settle(t.Context(), p, attempt{leader.name, term, true}, follower.outcomes.expect("lost"), lost)
+		wantCode(t, settled.Error, fsm.NoLeader)
+
+		// An older leader would still propose the request if it arrived late.
+		settled = follower.settle(t.Context(), p, attempt{leader.name, term, false}, follower.outcomes.expect("unbound"), lost)
+		wantCode(t, settled.Error, fsm.Uncertain)
+
+		data, err := json.Marshal(putApp("late"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		late := leader.Answer(t.Context(), follower.name, Request{Kind: putApp("late").Kind(), Actor: anna, Data: data, Term: term})
+		wantCode(t, late.Error, fsm.NoLeader)
+		if _, done := w.check().Apps["late"]; done {
+			t.Error("a request of an earlier term was carried out")
+		}
 	})
 }

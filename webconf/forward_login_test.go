@@ -184,13 +184,23 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	send("mode", fsm.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
 	results := o.alice.follow(send("mode", fsm.Manual, "new", testCode, "again", testCode))
 	results.wants(t, http.StatusOK, "Done on 1 of 3 nodes (2 needed no change)", "node1 No change needed", "node2 Done", "node3 No change needed",
-		"keeps its own authentication code. The new authentication code that you entered was not set there.")
+		"keeps its own authentication code. The new authentication code that you entered was not set there, because that needs the current one.")
 	if againLink.MatchString(results.body) {
 		t.Error("a node that needs no change counts as remaining")
 	}
 
 	for _, alone := range []string{page, "/on/node2" + page} {
 		o.alice.post(alone, "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusUnprocessableEntity, "is already in manual mode")
+	}
+
+	// With the current code, the nodes that are in manual mode get the new one too. Changing it back proves that all have it.
+	const other = "another horse 2"
+	o.alice.follow(o.alice.post("/on/node2"+page, "mode", fsm.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
+	o.alice.get(page).wants(t, http.StatusOK, "enter it to set the new code on node1 and node3 too")
+	for _, codes := range [][2]string{{testCode, other}, {other, testCode}} {
+		if done := send("mode", fsm.Manual, "old", codes[0], "new", codes[1], "again", codes[1]); done.location() != "/slots/payments" {
+			t.Fatalf("not done on all nodes: %s", o.alice.follow(done).text())
+		}
 	}
 }
 

@@ -21,6 +21,7 @@ type htmlReader struct {
 	labels     map[string]bool // ids that have a label
 	fields     []string        // ids of inputs without a label around them
 	title      string
+	username   bool // the previous input is for the name of the account
 }
 
 var void = map[string]bool{"meta": true, "link": true, "input": true, "br": true, "hr": true, "img": true}
@@ -110,7 +111,8 @@ func (r *htmlReader) meaning(name string, a map[string]string) {
 	case "label":
 		r.labels[a["for"]] = true
 	case "input", "select":
-		if a["type"] != "hidden" && !slices.Contains(r.open, "label") {
+		r.autofill(a)
+		if _, hidden := a["hidden"]; !hidden && a["type"] != "hidden" && !slices.Contains(r.open, "label") {
 			r.fields = append(r.fields, a["id"])
 		}
 		if a["type"] == "password" && a["value"] != "" {
@@ -128,6 +130,17 @@ func (r *htmlReader) meaning(name string, a map[string]string) {
 		if a["scope"] == "" {
 			r.complain("a <th> has no scope")
 		}
+	}
+}
+
+// autofill checks that a password manager fills in only the person's own password, and the account name before it.
+func (r *htmlReader) autofill(a map[string]string) {
+	afterName := r.username
+	r.username = a["autocomplete"] == "username"
+	_, foreign := a["data-1p-ignore"]
+	own := a["autocomplete"] == "current-password" && afterName && !foreign && (a["name"] == "password" || a["id"] == "password-old")
+	if a["type"] == "password" && a["autocomplete"] != "new-password" && !own {
+		r.complain("a browser would fill the login into the field %q", a["id"])
 	}
 }
 
@@ -186,6 +199,8 @@ func TestInspect(t *testing.T) {
 		strings.Replace(good, "text", `<h1>y</h1>`, 1), strings.Replace(good, "text", `<h3>y</h3>`, 1), strings.Replace(good, "A –", `–`, 1), strings.Replace(good, "text", `<label for="z">y</label>`, 1),
 		strings.Replace(good, "text", `<a href="">y</a>`, 1), strings.Replace(good, "text", `<form>y</form>`, 1), strings.Replace(good, "</body>", "", 1),
 		strings.Replace(good, "text", "by console/root@n1", 1),
+		strings.Replace(good, "text", `<label>PIN<input type="password" autocomplete="off"></label>`, 1),
+		strings.Replace(good, "text", `<label>PIN<input type="password" name="pin" autocomplete="current-password"></label>`, 1),
 	} {
 		if len(inspect(broken)) == 0 {
 			t.Errorf("nothing is found wrong with %s", broken)

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/api/apiserver"
 	"github.com/keyferry/keyferry/internal/status/notify/source"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/internal/web/proxies"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -77,7 +78,7 @@ func (s *Server) Handler() http.Handler {
 	console, start := secure.New(headers()).Handler(s.console.Router(consoleRoutes(), (*base.Call).FromBrowser, base.ErrorPage)), s.startHandler()
 	programs := s.console.API.NetworkHandler()
 	health := s.Health()
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return httpserve.Linger(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if client, forwarded := s.console.Client(r); forwarded {
 			countFor(r, client)
 		}
@@ -94,13 +95,13 @@ func (s *Server) Handler() http.Handler {
 			return
 		}
 		console.ServeHTTP(w, r)
-	})
+	}))
 }
 
 // API is the JSON API, to be served on a Unix socket whose file permissions say who may use it. The
 // http.Server needs ConnContext, so that the audit trail can name who asked.
 func (s *Server) API() http.Handler {
-	return s.console.API.SocketHandler()
+	return httpserve.Linger(s.console.API.SocketHandler())
 }
 
 // ConnContext, as the ConnContext of the http.Server on the Unix socket, remembers which user of this

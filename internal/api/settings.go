@@ -22,7 +22,8 @@ var ChangeSettings = declare[settings.View](Spec{
 // ChangeSettingsRequest is the request of ChangeSettings.
 type ChangeSettingsRequest struct {
 	// The new values by key: clock_limit (1s to 5m), session_idle (1m to 8h), package_life (1h to
-	// 2160h) or notice (a line above the login form). An empty value restores the default.
+	// 2160h), notice (a line above the login form) or require_passkey (yes or no). An empty value
+	// restores the default.
 	Values   map[string]string `json:"values"`
 	TakeOver bool              `json:"take_over,omitzero"` // End the lease of another user. Not allowed with lease.
 	Lease    string            `json:"lease,omitzero"`     // The ID of your lease, from TakeSettingsLease.

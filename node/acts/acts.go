@@ -169,7 +169,7 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 		if !errors.Is(err, fsm.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
-		a.ended(id, Outcome{}, err) // the first record may be in the log anyway
+		a.ended(id, Outcome{}, Refusing(err)) // the first record may be in the log anyway, and a refusal returns its approval
 		return err
 	}
 

@@ -27,8 +27,9 @@ type Accounts struct {
 	hashing chan struct{} // bounds the memory that logins take
 	queue   *loginQueue
 
-	guesses, unknown *guess.Limit[guessed] // see limitOf
-	reported         sync.Map              // by account: the guess.Record of the last lock that the cluster has recorded
+	guesses  *guess.Limit[guessed] // at passwords of accounts, and at passphrases
+	visible  visibleWaits
+	reported sync.Map // by account: the guess.Record of the last lock that the cluster has recorded
 
 	mu   sync.Mutex
 	used map[string]uint64 // by account: the time step of the last one-time password accepted here
@@ -72,7 +73,8 @@ type Others interface {
 
 func New(h *acts.Host, around Around) *Accounts {
 	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
-		guesses: guess.New[guessed](lockout, 0), unknown: guess.New[guessed](lockout, maxTrackedNames), used: map[string]uint64{}, cost: passwordCost}
+		guesses: guess.New[guessed](lockout, 0), visible: visibleWaits{records: map[guessed]guess.Record{}},
+		used: map[string]uint64{}, cost: passwordCost}
 	if around.WeakHashes {
 		a.cost = minCost
 	}

@@ -3,6 +3,7 @@ package people
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -18,7 +19,7 @@ const (
 	lockAfter = 10
 	lockTime  = time.Hour
 
-	maxTrackedNames = 10_000 // bounds the tracked names that are not accounts
+	maxTrackedNames = 10_000 // bounds visibleWaits
 )
 
 var lockout = guess.Rule{Wait: func(count int) time.Duration {
@@ -34,13 +35,41 @@ var lockout = guess.Rule{Wait: func(count int) time.Duration {
 // A guessed is a secret whose wrong guesses are counted. A new password has another hash, and so starts without any.
 type guessed struct{ name, hash string }
 
-// limitOf returns where the wrong passwords for a name are counted. Unknown names are limited like accounts, so that single tries look the same.
-// They have their own table, so that a flood of them cannot displace the count of an account.
-func (a *Accounts) limitOf(name string) (*guess.Limit[guessed], guessed) {
-	if account, known := a.h.State().Accounts[name]; known {
-		return a.guesses, guessed{name, account.Hash}
+// passwordOf returns the key under which the wrong passwords for a name are counted.
+func (a *Accounts) passwordOf(name string) guessed {
+	return guessed{name, a.h.State().Accounts[name].Hash}
+}
+
+// visibleWaits counts the wrong passwords for all names alike, and decides when a stranger is told to wait. When it is full, it forgets any
+// name, whether that is an account or not. So its answers never reveal an account. Accounts have a second count, which nothing displaces.
+type visibleWaits struct {
+	mu      sync.Mutex
+	records map[guessed]guess.Record
+}
+
+func (v *visibleWaits) until(key guessed) time.Time {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.records[key].Until
+}
+
+func (v *visibleWaits) count(key guessed, now time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	if _, known := v.records[key]; !known && len(v.records) >= maxTrackedNames {
+		for arbitrary := range v.records {
+			delete(v.records, arbitrary)
+			break
+		}
 	}
-	return a.unknown, guessed{name: name}
+	v.records[key] = lockout.Next(v.records[key], now)
+}
+
+func (v *visibleWaits) reset(key guessed) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.records, key)
 }
 
 // beginTry waits until no other attempt on a secret runs, and fails if the secret may not be tried now. The caller counts a failure before it
@@ -50,23 +79,55 @@ func (a *Accounts) beginTry(ctx context.Context, limit *guess.Limit[guessed], ke
 		return nil, err
 	}
 
+	if until := a.lockedUntil(limit, key); time.Now().Before(until) {
+		leave()
+		return nil, &WaitError{until}
+	}
+	return leave, nil
+}
+
+// beginPassword is beginTry for the password of any name. If a flood of names has displaced the visible wait of a locked account, it reports
+// locked instead of failing. The caller must then treat the account as unknown, so that each password is wrong.
+func (a *Accounts) beginPassword(ctx context.Context, name string) (leave func(), locked bool, err error) {
+	key := a.passwordOf(name)
+	if leave, err = a.guesses.Turn(ctx, key); err != nil {
+		return nil, false, err
+	}
+
+	var enforced time.Time
+	counted := false // by this process; otherwise a lock is from before its start, and no flood has hidden it
+	if key.hash != "" {
+		enforced = a.lockedUntil(a.guesses, key)
+		counted = a.guesses.Record(key, time.Now()).Count > 0
+	}
+
+	shown := a.visible.until(key)
+	if !counted && enforced.After(shown) {
+		shown = enforced
+	}
+	if time.Now().Before(shown) {
+		leave()
+		return nil, false, &WaitError{shown}
+	}
+	return leave, time.Now().Before(enforced), nil
+}
+
+// lockedUntil returns the time before which a secret may not be tried. The caller has its turn.
+func (a *Accounts) lockedUntil(limit *guess.Limit[guessed], key guessed) time.Time {
 	// reported is the count for which this node has replicated a lock. If the state no longer lists that lock, somebody has lifted it. Read
 	// reported before the state: it is stored only once the state has the lock, so a new lock is never mistaken for a lifted one.
 	reported, _ := a.reported.Load(key.name)
 	lock, listed := a.lock(key.name)
 	if !listed && reported == limit.Record(key, time.Now()) { // the lock was lifted
 		limit.Reset(key)
+		a.visible.reset(key)
 	}
 
 	until := limit.Record(key, time.Now()).Until
 	if lock.Until.After(until) { // from before this daemon started
-		until = lock.Until
+		return lock.Until
 	}
-	if time.Now().Before(until) {
-		leave()
-		return nil, &WaitError{until}
-	}
-	return leave, nil
+	return until
 }
 
 // lock finds this node's lock of an account in the replicated state.
@@ -81,18 +142,23 @@ func (a *Accounts) lock(name string) (fsm.Lock, bool) {
 
 // resetFailures resets the count after a successful attempt.
 func (a *Accounts) resetFailures(name string) {
-	limit, key := a.limitOf(name)
-	limit.Reset(key)
+	key := a.passwordOf(name)
+	a.guesses.Reset(key)
+	a.visible.reset(key)
 }
 
 // recordFailure counts a wrong password. For an existing account it audits only the first failure and each lock, since an entry for each
 // attempt would flood the log. It does so in the background, so that timing does not reveal which accounts exist. Unknown names are
 // never recorded, because users type passwords into the wrong field.
 func (a *Accounts) recordFailure(name, from string) {
-	limit, key := a.limitOf(name)
-	limit.Allow(key, time.Now())
-	switch f := limit.Record(key, time.Now()); {
-	case limit == a.unknown:
+	key := a.passwordOf(name)
+	now := time.Now()
+	a.visible.count(key, now)
+	if key.hash == "" || !a.guesses.Allow(key, now) { // it is no account, or its password was not checked
+		return
+	}
+
+	switch f := a.guesses.Record(key, now); {
 	case f.Count == 1:
 		a.h.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

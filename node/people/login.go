@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,10 +15,11 @@ import (
 // A Login is a login in progress or completed: the account, the method, and the state of the account at that moment. A session that
 // begins with it ends when that state changes.
 type Login struct {
-	Account string
-	Method  string // for display: "password", "passkey"
-	Hash    string // of the password
-	Epoch   uint64 // how often all sessions were ended
+	Account    string
+	Method     string // for display: "password", "passkey"
+	Hash       string // of the password
+	ByPassword bool   // and not by a passkey or certificate
+	Epoch      uint64 // how often all sessions were ended
 
 	from   string // the client's address
 	trying sync.Mutex
@@ -60,18 +62,51 @@ func (w *WaitError) Error() string {
 
 // Login checks a password. from is the client's address, for the audit log. The result may still need a one-time password.
 func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Login, error) {
+	account, err := a.checkInTurn(ctx, name, password, from)
+	if err != nil {
+		return nil, err
+	}
+	return a.admit(ctx, account, password, from)
+}
+
+// WebLogin is Login for a browser, which a fake page can deceive. If the cluster requires a passkey or certificate, it refuses an account
+// that has one. Only somebody who knows the password learns of that.
+func (a *Accounts) WebLogin(ctx context.Context, name, password, from string) (*Login, error) {
+	account, err := a.checkInTurn(ctx, name, password, from)
+	if err != nil {
+		return nil, err
+	}
+
+	if a.h.State().Settings.RequirePasskey && hasKey(account, time.Now()) {
+		detail := "right password, but a passkey or certificate is required; from " + from
+		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+name, fsm.Refused, detail)
+		return nil, acts.Refuse("this cluster requires your passkey or certificate. If you have lost it, a security officer can remove it from your account. " +
+			`If nobody can log in, run "keyferry cluster set require_passkey no" on a node`)
+	}
+	return a.admit(ctx, account, password, from)
+}
+
+// hasKey reports whether an account has a passkey, or a certificate that has not expired.
+func hasKey(a fsm.Account, now time.Time) bool {
+	return len(a.Passkeys) > 0 || slices.ContainsFunc(a.Certificates, func(c fsm.ClientCertificate) bool { return now.Before(c.NotAfter) })
+}
+
+// checkInTurn is checkPassword for strangers, who wait in a queue.
+func (a *Accounts) checkInTurn(ctx context.Context, name, password, from string) (fsm.Account, error) {
 	leave, err := a.queue.enter(ctx, from)
 	if err != nil {
-		return nil, err
+		return fsm.Account{}, err
 	}
-	account, err := a.checkPassword(ctx, name, password, from)
-	leave()
-	if err != nil {
-		return nil, err
-	}
-	l := newLogin(account, "password", from)
+	defer leave()
+	return a.checkPassword(ctx, name, password, from)
+}
+
+// admit continues a login after the right password.
+func (a *Accounts) admit(ctx context.Context, account fsm.Account, password, from string) (l *Login, err error) {
+	l = newLogin(account, "password", from)
+	l.ByPassword = true
 	if len(account.TOTP.Sealed) == 0 {
-		a.resetFailures(name)
+		a.resetFailures(account.Name)
 		return l, a.recordLogin(ctx, l)
 	}
 	// Failures stay counted: knowing the password must not give free attempts at the code.
@@ -88,14 +123,13 @@ func (a *Accounts) checkPassword(ctx context.Context, name, password, from strin
 	if len(name) > 64 || len(password) > maxPassword {
 		return none, ErrLogin
 	}
-	limit, key := a.limitOf(name)
-	leave, err := a.beginTry(ctx, limit, key)
+	leave, locked, err := a.beginPassword(ctx, name)
 	if err != nil {
 		return none, err
 	}
 	defer leave()
 	account, known := a.h.State().Accounts[name]
-	known = known && !account.Disabled
+	known = known && !account.Disabled && !locked
 	encoded := account.Hash
 	if !known { // takes as long as a wrong password
 		encoded = a.cost.dummyHash()
@@ -119,8 +153,7 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 		clear(l.secret)
 		return ErrTooLate
 	}
-	limit, key := a.limitOf(l.Account)
-	leave, err := a.beginTry(ctx, limit, key)
+	leave, err := a.beginTry(ctx, a.guesses, a.passwordOf(l.Account))
 	if err != nil {
 		return err
 	}

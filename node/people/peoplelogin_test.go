@@ -60,38 +60,49 @@ func TestWaits(t *testing.T) {
 
 // failed sets the number of wrong passwords for a name, and the time of the last one.
 func (a *Accounts) failed(name string, count int, last time.Time) guess.Record {
-	limit, key := a.limitOf(name)
-	limit.Reset(key)
+	key := a.passwordOf(name)
+	a.resetFailures(name)
 	for left := count - 1; left >= 0; left-- {
-		limit.Allow(key, last.Add(-time.Duration(left)*lockTime))
+		at := last.Add(-time.Duration(left) * lockTime)
+		a.visible.count(key, at)
+		if key.hash != "" {
+			a.guesses.Allow(key, at)
+		}
 	}
-	return limit.Record(key, last)
+	return a.guesses.Record(key, last)
 }
 
-// TestManyNames: a flood of names resets neither the count of an account, even if it does not wait, nor a lock.
+// TestManyNames: a flood of names lifts no lock, and does not show which names are accounts.
 func TestManyNames(t *testing.T) {
 	t.Parallel()
 	m := newNode(t)
 	withAlice(t, m)
 	a := m.Accounts
-	a.failed(aliceName, lockAfter-1, time.Now().Add(-lockTime))
+	a.failed(aliceName, lockAfter, time.Now())
 	a.failed("nobody", lockAfter, time.Now())
-	for i := range 2 * maxTrackedNames {
-		a.recordFailure(fmt.Sprint("name", i), "192.0.2.1")
-	}
-	if _, err := a.Login(t.Context(), aliceName, "wrong", "192.0.2.1"); !errors.Is(err, ErrLogin) {
-		t.Fatal(err)
-	}
-	for _, name := range []string{aliceName, "nobody"} {
-		if _, locked := errors.AsType[*WaitError](second(a.Login(t.Context(), name, alicePassword, "192.0.2.1"))); !locked {
-			t.Errorf("%s is not locked", name)
-		}
-	}
 	if err := a.Guess(t.Context(), "nobody", func() (bool, error) { return false, nil }); err != nil {
 		t.Errorf("logins have locked a passphrase of the same name: %v", err)
 	}
-	if a.unknown.Record(guessed{name: "name0"}, time.Now()).Count != 0 {
-		t.Error("all unknown names are remembered")
+
+	for i := range 2 * maxTrackedNames {
+		a.recordFailure(fmt.Sprint("name", i), "192.0.2.1")
+	}
+	if n := len(a.visible.records); n != maxTrackedNames {
+		t.Errorf("%d names are remembered", n)
+	}
+
+	for _, name := range []string{aliceName, "nobody"} {
+		a.visible.reset(a.passwordOf(name)) // as the flood does sooner or later
+		for try := range freeTries {
+			if _, err := a.Login(t.Context(), name, alicePassword, "192.0.2.1"); !errors.Is(err, ErrLogin) {
+				t.Errorf("%s, try %d: %v", name, try, err)
+			}
+		}
+
+		wait, ok := errors.AsType[*WaitError](second(a.Login(t.Context(), name, alicePassword, "192.0.2.1")))
+		if !ok || time.Until(wait.Until) > firstWait {
+			t.Errorf("%s is told to wait until %v", name, wait)
+		}
 	}
 }
 

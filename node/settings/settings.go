@@ -55,7 +55,7 @@ func (s *Settings) Notice() string { return s.h.State().Settings.Notice }
 // A setting is one line of the table of settings.
 type setting struct {
 	key   string
-	unit  time.Duration                 // of the number; 0: a text
+	unit  time.Duration                 // of the number; 0: a text, or yes or no
 	field func(*fsm.Settings) *int      // of a number
 	now   func(*Settings) time.Duration // the effective value
 	where string                        // the source of the default
@@ -67,9 +67,13 @@ var settings = []setting{
 	{key: "session_idle", unit: time.Minute, field: func(s *fsm.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
 	{key: "package_life", unit: time.Hour, field: func(s *fsm.Settings) *int { return &s.PackageLife }, now: (*Settings).PackageLife, where: "default"},
 	{key: keyNotice},
+	{key: keyRequirePasskey},
 }
 
-const keyNotice = "notice"
+const (
+	keyNotice         = "notice"
+	keyRequirePasskey = "require_passkey"
+)
 
 var unitWords = map[time.Duration]string{time.Second: "seconds", time.Minute: "minutes", time.Hour: "hours"}
 
@@ -89,9 +93,17 @@ func Put(s *fsm.Settings, key, text string) error {
 		return acts.Refuse("there is no setting %q; use one of %s", acts.Clipped(key), strings.Join(Keys(), ", "))
 	}
 	d, next := settings[i], *s
-	if text = strings.TrimSpace(text); d.unit == 0 {
+	text = strings.TrimSpace(text)
+	switch key {
+	case keyNotice:
 		next.Notice = text
-	} else {
+	case keyRequirePasskey:
+		required, err := yesOrNo(key, text)
+		if err != nil {
+			return err
+		}
+		next.RequirePasskey = required
+	default:
 		n, err := d.number(text)
 		if err != nil {
 			return err
@@ -103,6 +115,17 @@ func Put(s *fsm.Settings, key, text string) error {
 	}
 	*s = next
 	return nil
+}
+
+// yesOrNo reads a setting that is off by default.
+func yesOrNo(key, text string) (bool, error) {
+	switch strings.ToLower(text) {
+	case "yes", "true", "on":
+		return true, nil
+	case "no", "false", "off", "":
+		return false, nil
+	}
+	return false, acts.Refuse("%q is not a value for %s: enter yes or no", acts.Clipped(text), key)
 }
 
 // number reads a number of the setting's unit.
@@ -158,9 +181,16 @@ func (s *Settings) View(actor fsm.Actor) View {
 	v := View{Version: st.Settings.Version, Changed: st.Settings.Set, By: st.Settings.By}
 	for _, d := range settings {
 		one := Value{Key: d.key, Source: cmp.Or(d.where, "default"), Unit: unitWords[d.unit]}
-		if d.unit == 0 {
+		switch d.key {
+		case keyNotice:
 			one.Value, one.Set = st.Settings.Notice, st.Settings.Notice != ""
-		} else {
+		case keyRequirePasskey:
+			one.Set = st.Settings.RequirePasskey
+			one.Value = "no"
+			if one.Set {
+				one.Value = "yes"
+			}
+		default:
 			one.Time, one.Set = d.now(s), *d.field(&st.Settings) != 0
 			one.Value = strconv.FormatFloat(float64(one.Time)/float64(d.unit), 'f', -1, 64)
 		}
@@ -216,7 +246,7 @@ func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, vers
 		return errNoLease
 	}
 	_, err := s.h.Cluster.Apply(ctx, &fsm.SetSettings{Lease: lease, Replaces: version,
-		ClockLimit: to.ClockLimit, SessionIdle: to.SessionIdle, PackageLife: to.PackageLife, Notice: to.Notice}, actor)
+		ClockLimit: to.ClockLimit, SessionIdle: to.SessionIdle, PackageLife: to.PackageLife, Notice: to.Notice, RequirePasskey: to.RequirePasskey}, actor)
 	return err
 }
 

@@ -157,13 +157,21 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 // authenticateWithPIN authenticates a PKCS#11 client by its certificate and its PIN. Wrong PINs do not count against the client's limits.
 func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clientEntry, error) {
 	k, err := s.authenticate(c, now)
-	if err != nil || k.hasPIN(c.Proof) {
+	if err != nil {
 		return k, err
 	}
-	k.contact.add(fsm.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
-	if !k.pins.Allow(struct{}{}, now) {
-		time.Sleep(guessDelay)
+
+	right := k.hasPIN(c.Proof)
+	if !k.pins.mayAnswer(c.Address, right, now) {
+		busy := fail(429, string(p11client.Throttled), "the PIN was not checked, because too many wrong ones arrive for the client %s: wait a moment", k.Name)
+		busy.Retry = guessDelay
+		return k, busy
 	}
+	if right {
+		return k, nil
+	}
+
+	k.contact.add(fsm.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
 	return k, fail(401, string(p11client.WrongPIN), "this is not the PIN of the client %s", k.Name)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/cow"
-	"github.com/keyferry/keyferry/internal/sys/guess"
 	"golang.org/x/time/rate"
 )
 
@@ -39,7 +38,7 @@ type clientEntry struct {
 type clientState struct {
 	uses    *rate.Limiter // limits the requests that use or change keys
 	queries *rate.Limiter // limits all other requests, which agents send without being asked
-	pins    *guess.Limit[struct{}]
+	pins    *pinGuard
 	contact contact
 	copies  pendingCopies
 
@@ -97,7 +96,7 @@ func (i *index) stateFor(c fsm.SigningClient, now time.Time) *clientState {
 		}
 	}
 	return &clientState{uses: rate.NewLimiter(perMinute(c.PerMinute), c.PerMinute), queries: rate.NewLimiter(perMinute(queries), queries),
-		pins: guess.New[struct{}](guess.Rule{Burst: freeGuesses, Interval: time.Minute / freeGuesses}, 0)}
+		pins: newPINGuard()}
 }
 
 func perMinute(n int) rate.Limit { return rate.Limit(float64(n) / 60) }
@@ -121,10 +120,3 @@ func (k *clientEntry) take(l *rate.Limiter, now time.Time) error {
 	e.Retry = wait
 	return e
 }
-
-// Wrong PINs are answered late once the free guesses are used up. The right one is never refused or delayed: all programs on a machine
-// share the client, and one with an outdated PIN must not stop the others.
-const (
-	freeGuesses = 10 // per minute
-	guessDelay  = 500 * time.Millisecond
-)

@@ -105,6 +105,7 @@ func (c *comparison) run() Review {
 
 	c.compareHiddenSlots()
 	c.compareOfficers()
+	c.listLastOfficers()
 	c.compareAPITokens()
 	c.compareKnownCodes()
 	c.listUncopied()

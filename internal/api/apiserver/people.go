@@ -3,6 +3,7 @@ package apiserver
 import (
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -44,18 +45,24 @@ func listPeople(c *call, p api.Page) ([]people.Person, error) {
 
 func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
 	password, err := c.m.Accounts.Add(c.ctx, c.actor, people.NewPerson(q))
-	return temporaryPassword(c, q.Name, password, err)
+	added := people.Person{Name: q.Name, FullName: strings.TrimSpace(q.FullName), Roles: orEmpty(q.Roles), Factors: []string{},
+		Created: time.Now().UTC(), By: c.actor.String()}
+	return temporaryPassword(c, added, password, err)
 }
 
-// temporaryPassword returns a password even if it still needs approval, because it is shown only once.
-func temporaryPassword(c *call, name, password string, err error) (api.TemporaryPassword, error) {
-	t := api.TemporaryPassword{Person: people.Person{Name: name, Roles: []fsm.RoleGrant{}}, Password: password}
-	if t.Pending, err = pending(err); err == nil && t.Approval == "" {
-		if p, err := c.m.Accounts.Person(name); err == nil { // this node may be behind
-			t.Person = p
-		}
+// temporaryPassword returns a password even if it still needs approval, because it is shown only once. expected describes the account if
+// this node is behind, and has not seen the change yet.
+func temporaryPassword(c *call, expected people.Person, password string, err error) (api.TemporaryPassword, error) {
+	t := api.TemporaryPassword{Person: people.Person{Name: expected.Name, Roles: []fsm.RoleGrant{}}, Password: password}
+	if t.Pending, err = pending(err); err != nil || t.Approval != "" {
+		return t, err
 	}
-	return t, err
+
+	if t.Person, err = c.m.Accounts.Person(expected.Name); err != nil {
+		t.Person = expected
+	}
+	t.MustChange = true
+	return t, nil
 }
 
 func changePerson(c *call, p people.Person, q api.ChangePersonRequest) (people.Person, error) {
@@ -71,7 +78,7 @@ func changePerson(c *call, p people.Person, q api.ChangePersonRequest) (people.P
 
 func resetPassword(c *call, p people.Person, _ api.PersonRef) (api.TemporaryPassword, error) {
 	password, err := c.m.Accounts.ResetPassword(c.ctx, c.actor, p.Name)
-	return temporaryPassword(c, p.Name, password, err)
+	return temporaryPassword(c, p, password, err)
 }
 
 func removePerson(c *call, p people.Person, _ api.PersonRef) (api.None, error) {

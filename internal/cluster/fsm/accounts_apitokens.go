@@ -309,8 +309,11 @@ func (s *State) removeAPITokens(account string, m Meta, which func(APIToken) boo
 // withdrawRequests withdraws the waiting requests for approval for which the function which is true.
 func (s *State) withdrawRequests(m Meta, why string, which func(Approval) bool) {
 	for _, id := range sorted(s.Approvals) {
-		if a := s.Approvals[id]; a.StateAt(m.Time) == ApprovalWaiting && which(a) {
+		switch a := s.Approvals[id]; {
+		case a.StateAt(m.Time) == ApprovalWaiting && which(a):
 			s.endApproval(a, m, ApprovalWithdrawn, why)
+		case a.Running != "" && which(a):
+			s.spendApproval(a)
 		}
 	}
 }

@@ -38,6 +38,8 @@ type Approval struct {
 	ClientKeys List[string] `json:"client_keys,omitzero" since:"5"` // fingerprints that the key names of its signing client stood for
 
 	Loss string `json:"loss,omitempty" since:"6"` // ID of the loss that its requester has accepted
+
+	Running string `json:"running,omitempty" since:"7"` // ID of the act that uses it, until that ends: see approvals_refused.go
 }
 
 // Vote is one person's approval.
@@ -57,7 +59,7 @@ type ApprovalState string
 // States of an approval. One that waits counts as expired after its time, without a command saying so.
 const (
 	ApprovalWaiting   ApprovalState = "waiting"
-	ApprovalUsed      ApprovalState = "used"   // the action was performed or has begun; the approval cannot be used again
+	ApprovalUsed      ApprovalState = "used"   // the action was performed or has begun; only a refusal of the running act returns the approval
 	ApprovalFailed    ApprovalState = "failed" // it was approved, but the action was not possible
 	ApprovalRejected  ApprovalState = "rejected"
 	ApprovalWithdrawn ApprovalState = "withdrawn"
@@ -211,6 +213,7 @@ func (s *State) passPolicies(cmd Command, m Meta) error {
 		e.Approval = a.ID
 		return e
 	}
+	a.Running = s.actUsing(cmd)
 	s.endApproval(a, m, ApprovalUsed, "done by "+m.Actor.String()+m.Actor.Via())
 	return nil
 }
@@ -228,7 +231,7 @@ func approvers(rules []Policy) legacyValue {
 
 func (s *State) endApproval(a Approval, m Meta, state ApprovalState, result string) {
 	a.State, a.Ended, a.Result = state, m.Time, clipTo(result, maxText)
-	if len(a.Data) > maxApprovalData {
+	if len(a.Data) > maxApprovalData && a.Running == "" {
 		a.Data = nil
 	}
 	s.Approvals = with(s.Approvals, a.ID, a)

@@ -328,6 +328,7 @@ func (c *EndAct) apply(s *State, m Meta) error {
 	}
 	s.Acts = without(s.Acts, c.ID)
 	s.dropParts()
+	s.settleApproval(c, m)
 	s.record(m, Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID, Scope: act.Scope.with(nil, c.Key)})
 	return nil
 }

@@ -14,6 +14,8 @@ type Settings struct {
 	PackageLife int    `json:"package_life,omitempty"` // hours in which a package can be imported
 	Notice      string `json:"notice,omitempty"`       // for whoever is about to log in
 
+	RequirePasskey bool `json:"require_passkey,omitempty" since:"7"` // WebConf wants a passkey or a certificate instead of a password
+
 	Set     time.Time `json:"set,omitzero"` // when they were changed last
 	By      string    `json:"by,omitempty"`
 	Version uint64    `json:"version,omitempty"` // see replacing
@@ -162,6 +164,8 @@ type SetSettings struct {
 	SessionIdle int    `json:"session_idle,omitempty"`
 	PackageLife int    `json:"package_life,omitempty"`
 	Notice      string `json:"notice,omitempty"`
+
+	RequirePasskey bool `json:"require_passkey,omitempty" since:"7"`
 }
 
 func (c *SetSettings) Kind() string { return "settings.set" }
@@ -172,7 +176,7 @@ func (c *SetSettings) describe() (string, string) {
 }
 
 func (c *SetSettings) settings() Settings {
-	return Settings{ClockLimit: c.ClockLimit, SessionIdle: c.SessionIdle, PackageLife: c.PackageLife, Notice: c.Notice}
+	return Settings{ClockLimit: c.ClockLimit, SessionIdle: c.SessionIdle, PackageLife: c.PackageLife, Notice: c.Notice, RequirePasskey: c.RequirePasskey}
 }
 
 func (c *SetSettings) validate() error {
@@ -225,6 +229,9 @@ func (s Settings) Words() string {
 	add("clocks may be %d s apart", s.ClockLimit)
 	add("idle sessions end after %d min", s.SessionIdle)
 	add("packages are good for %d h", s.PackageLife)
+	if s.RequirePasskey {
+		words = append(words, "logins need a passkey or certificate")
+	}
 	if s.Notice != "" {
 		words = append(words, "notice: "+s.Notice)
 	}

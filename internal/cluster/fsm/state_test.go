@@ -36,6 +36,8 @@ func TestStateRoundTrip(t *testing.T) {
 	carriedAll(s)
 	crlsAll(s)
 	recheckAll(s)
+	s.Settings.RequirePasskey = true
+	s.Approvals = with(s.Approvals, "running", Approval{ID: "running", State: ApprovalUsed, Running: "act-1"})
 	s.Accounts["needed"] = Account{Name: "needed", Disabled: true, Needed: true}
 	s.Slots["tls"].Seats["node9"] = Seat{Node: "node9", OldCode: true}
 	wantAllSet(t, "State", reflect.ValueOf(*s))

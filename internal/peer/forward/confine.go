@@ -28,9 +28,9 @@ var (
 
 	// attributes neither name an address nor run anything. Those that begin with aria- are allowed too. "form" cannot name a form of
 	// the frame, because those have no ID.
-	attributes = strings.Fields(`accept autocapitalize autocomplete checked class colspan datetime disabled enctype for form formnovalidate hidden id
+	attributes = strings.Fields(`accept autocapitalize checked class colspan datetime disabled enctype for form formnovalidate hidden id
 		inputmode label max maxlength method min minlength multiple name open pattern placeholder readonly required role rows rowspan scope selected
-		spellcheck step tabindex title type value data-max-certificates data-still data-text data-transport`)
+		spellcheck step tabindex title type value data-max-certificates data-still data-text data-transport data-1p-ignore data-bwignore data-lpignore`)
 
 	ariaName = regexp.MustCompile(`^aria-[a-z]+$`)
 	iconName = regexp.MustCompile(`#[a-z0-9-]+$`)
@@ -66,7 +66,7 @@ func (c Confinement) write(b *strings.Builder, n *html.Node) {
 			}
 		}
 
-		b.WriteString(">")
+		b.WriteString(completion(n) + ">")
 		if n.DataAtom == atom.Input || n.DataAtom == atom.Br || n.DataAtom == atom.Hr {
 			return
 		}
@@ -79,6 +79,21 @@ func (c Confinement) write(b *strings.Builder, n *html.Node) {
 		}
 		b.WriteString("</" + n.Data + ">")
 	}
+}
+
+// completion returns the attribute that keeps browsers from filling in a field. No page of another node asks for the login password, and
+// an older or compromised node must not get it from the password manager.
+func completion(n *html.Node) string {
+	isPassword := func(a html.Attribute) bool { return a.Key == "type" && strings.EqualFold(a.Val, "password") }
+	switch {
+	case n.DataAtom != atom.Input && n.DataAtom != atom.Textarea:
+		return ""
+	case slices.ContainsFunc(n.Attr, isPassword):
+		return ` autocomplete="new-password"`
+	case slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == "autocomplete" }):
+		return ` autocomplete="off"`
+	}
+	return ""
 }
 
 // writeIcon renders this node's icon of the same name. Other graphics are left out.

@@ -18,6 +18,10 @@ var confined = map[string]string{
 
 	`<svg class="i"><use href="/static/2/icons.svg#ok"/></svg>`: `<svg class="i" aria-hidden="true" focusable="false"><use href="/static/1/icons.svg#ok"/></svg>`,
 
+	`<input type="password" autocomplete="off">`:              `<input type="password" autocomplete="new-password">`,
+	`<input autocomplete="current-password" type="PassWord">`: `<input type="PassWord" autocomplete="new-password">`,
+	`<input autocomplete="username">`:                         `<input autocomplete="off">`,
+
 	`<a href="/slots/a%2Fb?x=1#y">a</a>`:    `<a href="/on/node2/slots/a%2Fb?x=1#y">a</a>`,
 	`<a href="?page=2">a</a>`:               `<a href="/on/node2/slots/a?page=2">a</a>`,
 	`<a href="/people">a</a>`:               `<a href="/people">a</a>`,

@@ -15,30 +15,32 @@ type Pending struct {
 	Ceremonies *PendingTable[*people.Ceremony]  // wait for an authenticator
 	Enrolments *PendingTable[*people.Enrolment] // wait for a first one-time password
 
-	cookie string
+	sessionCookie func() string
 }
 
 // NewPending returns empty tables. Their cookie is named after the session cookie.
-func NewPending(sessionCookie string) *Pending {
+func NewPending(sessionCookie func() string) *Pending {
 	return &Pending{
-		Logins:     newPendingTable[*people.Login](maxSessions),
-		Ceremonies: newPendingTable[*people.Ceremony](maxCeremonies),
-		Enrolments: newPendingTable[*people.Enrolment](maxSessions),
-		cookie:     sessionCookie + "-login",
+		Logins:        newPendingTable[*people.Login](maxSessions),
+		Ceremonies:    newPendingTable[*people.Ceremony](maxCeremonies),
+		Enrolments:    newPendingTable[*people.Enrolment](maxSessions),
+		sessionCookie: sessionCookie,
 	}
 }
+
+func (p *Pending) cookie() string { return p.sessionCookie() + "-login" }
 
 // Begin gives a browser a new cookie and returns its key.
 func (p *Pending) Begin(w http.ResponseWriter) string {
 	value := newCookieValue()
-	http.SetCookie(w, &http.Cookie{Name: p.cookie, Value: value, Path: "/", MaxAge: int(pendingTimeout.Seconds()),
+	http.SetCookie(w, &http.Cookie{Name: p.cookie(), Value: value, Path: "/", MaxAge: int(pendingTimeout.Seconds()),
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	return hashCookie(value)
 }
 
 // Key returns the key that Begin gave to the browser, or "" if there is none.
 func (p *Pending) Key(r *http.Request) string {
-	cookie, err := r.Cookie(p.cookie)
+	cookie, err := r.Cookie(p.cookie())
 	if err != nil || cookie.Value == "" {
 		return ""
 	}

@@ -2,22 +2,25 @@ package authn
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
 
 // A Login is the data of a console session: who logged in, how, and from where. It is zero before a login.
 type Login struct {
-	Account string
-	Time    time.Time // when the last factor was checked
-	Method  string
-	Address string
-	Browser string // see BrowserName
+	Account    string
+	Time       time.Time // when the last factor was checked
+	Method     string
+	ByPassword bool // and not by a passkey or certificate
+	Address    string
+	Browser    string // see BrowserName
 
 	// Hash and Epoch are those of the account at the login. Each request compares them with the replicated
 	// account, so a new password or "end all sessions" takes effect on every node.
@@ -28,7 +31,7 @@ type Login struct {
 // NewLogin returns the session data for a completed login by the client at address.
 func NewLogin(l *people.Login, address, userAgent string) Login {
 	return Login{Account: l.Account, Time: time.Now(), Method: l.Method, Address: address, Browser: BrowserName(userAgent),
-		Hash: l.Hash, Epoch: l.Epoch}
+		ByPassword: l.ByPassword, Hash: l.Hash, Epoch: l.Epoch}
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.
@@ -60,7 +63,21 @@ func NewSessions(n *node.Node) *Sessions {
 		}
 		return DefaultSessionIdle
 	}
-	return &Sessions{NewStore[Login](n.Name(), idle), n}
+
+	store := NewStore[Login](n.Name(), idle)
+	store.name = func() string {
+		if m, err := n.Member(); err == nil {
+			return memberName(m.State(), n.Name())
+		}
+		return n.Name()
+	}
+	return &Sessions{store, n}
+}
+
+// memberName returns a name for a node that no node of another cluster has, and that stays over restarts. A restored or rehearsing cluster
+// has the ID and the names of its original, so the time when the node joined is part of it.
+func memberName(s *fsm.State, node string) string {
+	return node + "-" + acts.DigestHex(fmt.Append(nil, s.Cluster.ID, " ", s.Nodes[node].Joined.UnixMilli()))[:8]
 }
 
 // ShortID returns the part of a session's ID by which users and other nodes name it.

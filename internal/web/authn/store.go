@@ -16,8 +16,8 @@ import (
 // secret and nothing else; the store holds the secret's SHA-256, so that its memory opens no session.
 // Sessions end when they are idle or old, and when the process ends.
 type Store[T any] struct {
-	cookie string
-	idle   func() time.Duration // may take other locks, so it is not called under mu
+	name func() string        // ends the name of the cookie
+	idle func() time.Duration // may take other locks, so it is not called under mu
 
 	mu   sync.Mutex
 	live map[string]*storedSession // by hashCookie
@@ -34,24 +34,24 @@ func (s *storedSession) expired(now time.Time, idle time.Duration) bool {
 	return now.Sub(s.seen) >= idle || now.Sub(s.began) >= SessionLifetime
 }
 
-// NewStore returns an empty store. Its cookie is named after name, because the nodes of a demo share a host
+// NewStore returns an empty store. Its cookie is named after name, because several nodes can share a host
 // and cookies do not tell ports apart. idle returns the current idle timeout; nil means DefaultSessionIdle.
 func NewStore[T any](name string, idle func() time.Duration) *Store[T] {
 	if idle == nil {
 		idle = func() time.Duration { return DefaultSessionIdle }
 	}
-	return &Store[T]{cookie: "__Host-keyferry-" + name, idle: idle, live: map[string]*storedSession{}}
+	return &Store[T]{name: func() string { return name }, idle: idle, live: map[string]*storedSession{}}
 }
 
 // CookieName returns the name of the session cookie.
-func (s *Store[T]) CookieName() string { return s.cookie }
+func (s *Store[T]) CookieName() string { return "__Host-keyferry-" + s.name() }
 
 // IdleTimeout returns the time without a request after which a session ends.
 func (s *Store[T]) IdleTimeout() time.Duration { return s.idle() }
 
 // Open returns the session that the cookie of r opens, or an empty one that is not stored until it is saved.
 func (s *Store[T]) Open(r *http.Request) (*Session[T], error) {
-	raw, err := backend[T]{s}.Get(r, s.cookie)
+	raw, err := backend[T]{s}.Get(r, s.CookieName())
 	if err != nil {
 		return nil, err
 	}

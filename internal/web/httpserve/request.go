@@ -47,10 +47,23 @@ func UnescapeParams(c echo.Context) error {
 	return nil
 }
 
-// LimitBody makes reads fail after limit bytes of the body.
+// LimitBody makes reads fail after limit bytes of the body, or at once if the request announces more.
 func LimitBody(c echo.Context, limit int64) {
-	c.Request().Body = http.MaxBytesReader(c.Response().Writer, c.Request().Body, limit)
+	r := c.Request()
+	if r.ContentLength > limit {
+		r.Body = oversized{r.Body, limit}
+		return
+	}
+	r.Body = http.MaxBytesReader(c.Response().Writer, r.Body, limit)
 }
+
+// An oversized body is not read at all.
+type oversized struct {
+	io.Closer
+	limit int64
+}
+
+func (o oversized) Read([]byte) (int, error) { return 0, &http.MaxBytesError{Limit: o.limit} }
 
 // BufferBody reads a small body into memory, so that a slow client holds nothing that others need.
 // The request's body then reads from the result.

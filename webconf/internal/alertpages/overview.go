@@ -1,6 +1,9 @@
 package alertpages
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
@@ -33,7 +36,7 @@ func overviewPage(c *base.Call) error {
 	o := NewOverviewView(c.Look(), visibleAlerts(c))
 	o.Usage = clientpages.AllUsage(c)
 	o.SetSteps(c.Actor.Name, func(path string) bool { return mayOpen(c, path) })
-	o.StepsHidden = c.CookieValue(stepsCookie) == c.Member.State().Cluster.ID
+	o.StepsHidden = slices.Contains(dismissedClusters(c), c.Member.State().Cluster.ID)
 	return c.Show(base.Page{Name: "overview", Title: "Overview", Nav: "/", Live: true, Data: o})
 }
 
@@ -51,16 +54,25 @@ func (o *OverviewView) SetSteps(account string, mayOpen func(path string) bool) 
 	o.Steps = steps
 }
 
-// stepsCookie has the ID of the cluster whose first steps are dismissed, so that a new cluster at the same address shows its own.
-const stepsCookie = "__Host-keyferry-steps"
+// stepsCookie has the IDs of the clusters whose first steps are dismissed, because several can be reached under one host name.
+const (
+	stepsCookie  = "__Host-keyferry-steps"
+	maxDismissed = 10
+)
+
+func dismissedClusters(c *base.Call) []string {
+	return strings.FieldsFunc(c.CookieValue(stepsCookie), func(r rune) bool { return r == '.' })
+}
 
 // dismissSteps hides the first steps in this browser, or shows them again. It changes nothing for other people.
 func dismissSteps(c *base.Call) error {
-	id := ""
+	here := c.Member.State().Cluster.ID
+	ids := slices.DeleteFunc(dismissedClusters(c), func(id string) bool { return id == here })
 	if c.ReadForm("steps").Text("steps") == "hide" {
-		id = c.Member.State().Cluster.ID
+		ids = append(ids, here)
 	}
-	c.SetPreferenceCookie(stepsCookie, id)
+
+	c.SetPreferenceCookie(stepsCookie, strings.Join(ids[max(0, len(ids)-maxDismissed):], "."))
 	return c.SeeOther("/")
 }
 

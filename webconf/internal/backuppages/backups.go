@@ -156,7 +156,7 @@ func RecoveryCodeOf(v RecoveryCodeView, f *base.Form) base.Page {
 		title = "Replace the recovery code"
 		guide = "backups#replace-the-recovery-code"
 	}
-	return base.Page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: guide, Form: f, Data: v}
+	return base.Page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: guide, Secret: v.Code != "", Form: f, Data: v}
 }
 
 // newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that it cannot be copied from this one.

@@ -59,6 +59,9 @@ func (c *Call) Authorize(p fsm.Permission, slot string) error {
 	if c.Actor.Kind == fsm.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
 		return errMustChange
 	}
+	if c.LacksPasskey() && p != fsm.MayKeepAccount {
+		return errNeedsPasskey
+	}
 	return httpserve.Authorize(c.Member, c.Actor, p, slot)
 }
 

@@ -2,6 +2,7 @@ package base
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"html/template"
 	"log/slog"
@@ -49,6 +50,7 @@ type Console struct {
 	Reviews   pendingForms // until their reviews are confirmed
 	HeldCodes change.Held  // recovery codes, until the smart cards have answered
 	Runs      forward.Runs // results of forms for several nodes
+	secrets   *shownSecrets
 
 	forwarded *echo.Echo       // for people who are logged in on other nodes
 	Routes    map[string]Route // of the console, by key
@@ -70,11 +72,12 @@ func NewConsole(ctx context.Context, cfg Config) (*Console, error) {
 		Certificate: cfg.Certificate,
 		Running:     ctx,
 		Sessions:    authn.NewSessions(cfg.Node),
-		starts:      authn.NewStore[startState]("start-"+cfg.Node.Name(), nil),
+		starts:      authn.NewStore[startState]("start-"+cfg.Node.Name()+"-"+rand.Text()[:8], nil), // new nodes often have the same name
 		Tries:       authn.NewThrottle(),
+		secrets:     newShownSecrets(),
 	}
 	s.Situations.Console = cfg.Certificate
-	s.Pending = authn.NewPending(s.Sessions.CookieName())
+	s.Pending = authn.NewPending(s.Sessions.CookieName)
 	cfg.Node.KeepSessions(s.Sessions)
 
 	s.API = apiserver.New(apiserver.Config{

@@ -20,6 +20,7 @@ type Dialog struct {
 	Fields         []Input // page fills in their IDs, values and errors
 	Action, Button string
 	Danger         bool
+	Once           bool   // its answer is a new secret: see secrets.go
 	Back           string // where "Cancel" leads; empty: to Nav
 }
 
@@ -28,7 +29,8 @@ func (d Dialog) Page(f *Form) Page {
 	fields := make([]Input, len(d.Fields))
 	for i, in := range d.Fields {
 		in.ID, in.Value, in.Error = f.Name+"-"+in.Name, cmp.Or(f.Value(in.Name), in.Value), f.Error(in.Name)
-		in.Type, in.Autocomplete, in.Mark = cmp.Or(in.Type, "text"), cmp.Or(in.Autocomplete, "off"), true
+		in.Type = cmp.Or(in.Type, "text")
+		in.Mark = true
 		fields[i] = in
 	}
 	d.Fields = fields
@@ -67,5 +69,5 @@ func (v SecretView) Page(title, nav string, err error) Page {
 	if v.Approval = httperr.Approval(err); v.Approval != "" {
 		v.Waits = words.Sentence(httperr.Classify(err).Message)
 	}
-	return Page{Name: "secret", Title: title, Nav: nav, Data: v}
+	return Page{Name: "secret", Title: title, Nav: nav, Secret: true, Data: v}
 }

@@ -15,8 +15,9 @@ import (
 
 // Errors of this package's own.
 var (
-	errNoSession  = httperr.New(http.StatusUnauthorized, api.Denied, "nobody is logged in")
-	errMustChange = errors.New("the password of this account is temporary: change it first")
+	errNoSession    = httperr.New(http.StatusUnauthorized, api.Denied, "nobody is logged in")
+	errMustChange   = errors.New("the password of this account is temporary: change it first")
+	errNeedsPasskey = errors.New("this cluster requires a login with a passkey or certificate")
 )
 
 // ErrTooFast refuses an address that has made too many attempts.
@@ -41,7 +42,7 @@ func ErrorPage(c *Call, err error) {
 		return
 	case errors.Is(err, errNoSession):
 		err = c.toLogin()
-	case errors.Is(err, errMustChange):
+	case errors.Is(err, errMustChange), errors.Is(err, errNeedsPasskey):
 		err = c.SeeOther("/account")
 	case c.Member != nil && c.Member.StillMember() != nil && c.Request().Method == http.MethodGet && c.Request().URL.Path != "/removed":
 		err = c.SeeOther("/removed")

@@ -18,6 +18,7 @@ type Frame struct {
 	Account string // empty before a login
 	Theme   string // "light", "dark" or "" for the system setting
 	Back    string // the path of this page
+	Stamp   string // for forms that are answered with a secret
 	Nodes   []nodeLink
 	Others  []Crumb   // WebConf on other nodes
 	Menu    []Section // nil for users who may not view the cluster
@@ -61,6 +62,8 @@ func (c *Call) Frame(p Page) Frame {
 	}
 	if c.Via != nil {
 		f.Via = c.Via.From
+	} else {
+		f.Stamp = c.Console.secrets.stamp()
 	}
 
 	f.Cluster = c.Member.State().Cluster.Name

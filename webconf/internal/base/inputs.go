@@ -1,6 +1,9 @@
 package base
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // An Input is one field of a form as the template draws it.
 type Input struct {
@@ -8,10 +11,23 @@ type Input struct {
 	Optional, Readonly, Multiple                            bool
 	Mark                                                    bool // say that it is optional
 	Min, Max                                                int  // characters, or the number itself; 0: no limit
+	Own                                                     bool // it is for the password of the person's own account, so password managers may fill it in
 	Pattern                                                 string
 	Accept                                                  string   // of a file
 	Rows                                                    int      // of a text area
 	Choices                                                 []Choice // of a menu
+}
+
+// Foreign reports whether the field is for another secret than the person's own password, such as the PIN of a token.
+func (in Input) Foreign() bool { return in.Type == "password" && !in.Own }
+
+// Completion returns the attribute autocomplete. Browsers ignore "off" for passwords, and would send the login password to a token as
+// its PIN. They leave only a "new-password" empty.
+func (in Input) Completion() string {
+	if in.Foreign() {
+		return "new-password"
+	}
+	return cmp.Or(in.Autocomplete, "off")
 }
 
 // Selects reports whether a choice is the selected one: what was entered, or else the default.
@@ -30,7 +46,7 @@ func Choices(values []string) []Choice {
 // pairs of name and value.
 func newInput(f *Form, formName, name, label string, options ...any) (Input, error) {
 	f = f.Of(formName)
-	in := Input{ID: formName + "-" + name, Name: name, Type: "text", Label: label, Value: f.Value(name), Error: f.Error(name), Autocomplete: "off", Mark: true}
+	in := Input{ID: formName + "-" + name, Name: name, Type: "text", Label: label, Value: f.Value(name), Error: f.Error(name), Mark: true}
 	for i := 0; i+1 < len(options); i += 2 {
 		var ok bool
 		switch options[i] {
@@ -40,6 +56,8 @@ func newInput(f *Form, formName, name, label string, options ...any) (Input, err
 			in.Type, ok = options[i+1].(string)
 		case "autocomplete":
 			in.Autocomplete, ok = options[i+1].(string)
+		case "own":
+			in.Own, ok = options[i+1].(bool)
 		case "pattern":
 			in.Pattern, ok = options[i+1].(string)
 		case "optional":

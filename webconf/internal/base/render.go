@@ -52,6 +52,7 @@ type Page struct {
 	Live    bool    // it updates itself; not for pages that ask for a confirmation of what they show
 	Script  string  // a script of its own
 	Refresh int     // seconds after which the browser loads it again; 0: never
+	Secret  bool    // it shows a new secret, which its form must not replace if it is sent again
 	Form    *Form
 	Data    any
 
@@ -84,6 +85,9 @@ func (c *Call) ShowWithStatus(status int, p Page) error {
 	}
 	if c.Answer != nil {
 		return c.collect(status, p)
+	}
+	if p.Secret {
+		c.recordSecret()
 	}
 	p.Frame = c.Frame(p)
 	p.Live = p.Live && c.Request().Method == http.MethodGet // the answer to a form cannot be fetched again

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"path"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/access/review"
@@ -128,10 +127,7 @@ func (c *Call) askReview(err error) error {
 // itself, the address fills the form in again with what was entered.
 func (c *Call) backFromReview() string {
 	sent := c.Request().URL.EscapedPath()
-	back := sent
-	for back != "/" && c.Console.RouteOf(http.MethodGet, back).Handle == nil {
-		back = path.Dir(back)
-	}
+	back := c.nearestPage()
 	if back != sent || c.Form == nil || c.Via != nil {
 		return back
 	}

@@ -79,6 +79,6 @@ func (s *Console) guard(r Route) echo.HandlerFunc {
 				return err
 			}
 		}
-		return r.run(c)
+		return r.runOnce(c)
 	}
 }

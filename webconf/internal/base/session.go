@@ -29,6 +29,12 @@ func (c *Call) FromBrowser() error {
 	return nil
 }
 
+// LacksPasskey reports whether the session began with a password although the cluster requires a passkey or certificate. It then opens only
+// the pages of the person's own account, where they add one.
+func (c *Call) LacksPasskey() bool {
+	return c.Session != nil && c.Session.Data.ByPassword && c.Member.State().Settings.RequirePasskey
+}
+
 // Origin says where somebody is, for the audit trail: the address of the connection and what kind of
 // browser it is.
 func (c *Call) Origin() string { return c.RealIP() + ", " + authn.BrowserName(c.Request().UserAgent()) }

@@ -75,7 +75,7 @@ func showNewCode(c *base.Call, f *base.Form) error {
 		Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Guide:  guide,
 		Text:   []string{use},
-		Action: path + "/code", Button: "Create code"}.Page(f))
+		Action: path + "/code", Button: "Create code", Once: true}.Page(f))
 }
 
 func createClientCode(c *base.Call) error {

@@ -157,8 +157,8 @@ func invitePage(c *base.Call) error {
 
 func showInvite(c *base.Call, f *base.Form) error {
 	return c.Show(base.Dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations",
-		Button: "Create invitation",
-		Text:   []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
+		Button: "Create invitation", Once: true,
+		Text: []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
 		Fields: []base.Input{{Name: "node", Label: "Name of the new node", Hint: "As in its configuration; if empty, any name is accepted.", Optional: true},
 			{Name: "hours", Label: "Valid for (hours)", Type: "number", Min: 1, Max: api.MaxInvitationHours}}}.Page(f))
 }

@@ -29,6 +29,11 @@ type SettingsView struct {
 // Mine tells whether whoever looks may save.
 func (v SettingsView) Mine() bool { return v.Lease != nil && v.Lease.Yours }
 
+// YesOrNo returns the choices of a setting that is off by default.
+func (v SettingsView) YesOrNo() []base.Choice {
+	return []base.Choice{{Value: "no", Words: "No", Chosen: true}, {Value: "yes", Words: "Yes"}}
+}
+
 // Minutes is how long a lease lasts.
 func (v SettingsView) Minutes() int { return int(fsm.LeaseTime.Minutes()) }
 
@@ -42,10 +47,11 @@ type settingRow struct {
 
 // settingWords are the name of a setting and what it does.
 var settingWords = map[string][2]string{
-	"clock_limit":  {"Maximum clock difference", "A node whose clock differs by more cannot join and gets no certificate."},
-	"session_idle": {"Session idle time", "After this time of inactivity, people must log in again. Applies to every node."},
-	"package_life": {"Package validity", "How long a package with keys can be imported after it was created."},
-	"notice":       {"Login notice", "Shown to everybody who opens WebConf, even without an account."},
+	"clock_limit":     {"Maximum clock difference", "A node whose clock differs by more cannot join and gets no certificate."},
+	"session_idle":    {"Session idle time", "After this time of inactivity, people must log in again. Applies to every node."},
+	"package_life":    {"Package validity", "How long a package with keys can be imported after it was created."},
+	"notice":          {"Login notice", "Shown to everybody who opens WebConf, even without an account."},
+	"require_passkey": {"Require a passkey or certificate", "People who have neither can use their password only to add one."},
 }
 
 func newSettingRow(s settings.Value, here string) settingRow {
@@ -185,6 +191,9 @@ func saveSettings(c *base.Call) error {
 		if err := settings.Put(&to, key, f.Text(key)); err != nil {
 			f.Fail(key, "%s", words.Sentence(err.Error()))
 		}
+	}
+	if to.RequirePasskey && !c.Member.State().Settings.RequirePasskey && c.Session.Data.ByPassword {
+		f.Fail("require_passkey", "Log in with a passkey or certificate before you require one, so that you know that it works.")
 	}
 	if !f.OK() {
 		return showSettings(c, f, "")

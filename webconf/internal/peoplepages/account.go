@@ -12,10 +12,11 @@ import (
 
 // An AccountView is the data of the page of one's own account.
 type AccountView struct {
-	Account fsm.Account
-	Roles   []string
-	Idle    string
-	Life    string
+	Account      fsm.Account
+	Roles        []string
+	Idle         string
+	Life         string
+	LacksPasskey bool // see base.Call.LacksPasskey
 	MeansView
 	CustodianView
 }
@@ -25,7 +26,7 @@ func accountPage(c *base.Call) error {
 	if account.MustChange {
 		return showAccount(c, base.NewForm("password", nil))
 	}
-	v := AccountView{account, words.RolesWords(account.Roles), words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime),
+	v := AccountView{account, words.RolesWords(account.Roles), words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime), c.LacksPasskey(),
 		meansOf(c, account, "/account"), NewCustodianView(c.Member.State(), c.Actor.Name)}
 	return c.Show(base.Page{Name: "account", Title: "Your account", Nav: "/account", Data: v})
 }
@@ -43,8 +44,7 @@ func showAccount(c *base.Call, f *base.Form) error {
 	switch f.Name {
 	case "password":
 		d.Title, d.Button, d.Text = "Change your password", "Change password", []string{"Changing the password ends your other sessions on all nodes."}
-		d.Fields = append([]base.Input{{Name: "name", Label: "Account name", Value: c.Actor.Name, Readonly: true, Autocomplete: "username"},
-			{Name: "old", Label: "Current password", Type: "password", Autocomplete: "current-password"}}, newSecret("password", people.MinPassword)...)
+		d.Fields = passwordChange()
 		if c.Member.State().Accounts[c.Actor.Name].MustChange {
 			d.Text, d.Warning = nil, "Your password is temporary. Somebody else knows it, so choose your own to continue."
 		}
@@ -62,6 +62,16 @@ func showAccount(c *base.Call, f *base.Form) error {
 		d = ownCardDialog(c.Member.State().Custodians[c.Actor.Name])
 	}
 	return c.Show(d.Page(f))
+}
+
+// passwordChange returns the fields in which people change their own password.
+func passwordChange() []base.Input {
+	fields := append([]base.Input{{Name: "old", Label: "Current password", Type: "password", Autocomplete: "current-password"}},
+		newSecret("password", people.MinPassword)...)
+	for i := range fields {
+		fields[i].Own = true
+	}
+	return fields
 }
 
 // newSecret returns the two fields for a new password or passphrase.
@@ -99,4 +109,4 @@ func changePassword(c *base.Call) error {
 }
 
 // ownPassword is the field in which users prove that the session is theirs.
-var ownPassword = base.Input{Name: "password", Label: "Your password", Type: "password", Autocomplete: "current-password"}
+var ownPassword = base.Input{Name: "password", Label: "Your password", Type: "password", Autocomplete: "current-password", Own: true}

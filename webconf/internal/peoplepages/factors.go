@@ -23,6 +23,7 @@ type MeansView struct {
 	Passkeys       []factorRow
 	Certificates   []factorRow
 	PasskeyProblem string // why there can be none here
+	NeedsKey       bool   // the cluster requires a passkey or certificate
 	Locks          []lockRow
 	Sessions       []SessionRow
 	Tokens         []TokenRow
@@ -89,6 +90,7 @@ func factorPath(factor, id string) string {
 func meansOf(c *base.Call, account fsm.Account, path string) MeansView {
 	v := NewMeansView(account, time.Now())
 	v.Own, v.Base, v.Node = account.Name == c.Actor.Name, path, c.Member.Name()
+	v.NeedsKey = c.Member.State().Settings.RequirePasskey
 	if err := c.Member.Passkeys.Offered(); err != nil {
 		v.PasskeyProblem = words.Sentence(err.Error())
 	}
@@ -140,7 +142,12 @@ func showRemove(c *base.Call, d doomed, f *base.Form) error {
 	ask := base.Dialog{Title: "Remove " + d.what, Nav: "/account", Back: d.path, Action: d.path + factorPath(d.factor, d.id),
 		Button: "Remove login method", Danger: true,
 		Text: []string{"It can no longer be used to log in on any node. The password still works."}, Fields: []base.Input{ownPassword}}
-	if d.factor == fsm.FactorTOTP {
+	switch required := c.Member.State().Settings.RequirePasskey; {
+	case required && d.factor != fsm.FactorTOTP:
+		ask.Text = []string{"It can no longer be used to log in on any node. If no passkey or certificate is left, the password can be used to add one."}
+	case required:
+		ask.Text = []string{"After this, the password needs no authenticator code."}
+	case d.factor == fsm.FactorTOTP:
 		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}
 	if name := d.account.Name; name != c.Actor.Name {

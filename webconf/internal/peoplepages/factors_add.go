@@ -17,12 +17,16 @@ type EnrolView struct {
 	Secret, URI string
 }
 
-// beginTOTP shows a new secret, once: it is on this page and nowhere else.
+// beginTOTP shows a new secret. A session that is setting one up gets the same again, because its app may have that already.
 func beginTOTP(c *base.Call) error {
 	f := c.ReadForm("totp", "password")
 	e, err := c.Member.Accounts.BeginTOTP(c.Request().Context(), c.Actor, f.Secret("password"))
 	if err != nil {
 		return c.ShowAgain(f, "password", err, showAccount)
+	}
+
+	if begun, ok := c.Console.Pending.Enrolments.Get(c.Session.ID()); ok {
+		return showEnrol(c, base.NewForm("first", nil), begun)
 	}
 	c.Console.Pending.Enrolments.Put(c.Session.ID(), e)
 	return showEnrol(c, base.NewForm("first", nil), e)

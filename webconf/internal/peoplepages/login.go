@@ -29,6 +29,7 @@ type LoginView struct {
 	Idle        string
 	Life        string
 	Passkeys    bool
+	NeedsKey    bool             // the cluster requires a passkey or certificate
 	Certificate *CertificateView // what this connection has shown, if it can log in
 }
 
@@ -59,12 +60,13 @@ func showLogin(c *base.Call, f *base.Form, ended bool) error {
 	}
 	return c.Show(base.Page{Name: "login", Title: title, Form: f, Data: LoginView{Next: base.LocalPath(f.Value("next")), Again: again, Ended: ended,
 		Notice: c.Member.Settings.Notice(), Idle: words.Span(c.Member.Settings.SessionIdle()),
-		Life: words.Span(authn.SessionLifetime), Passkeys: c.Member.Passkeys.Offered() == nil, Certificate: shownCertificate(c)}})
+		Life: words.Span(authn.SessionLifetime), Passkeys: c.Member.Passkeys.Offered() == nil, Certificate: shownCertificate(c),
+		NeedsKey: c.Member.State().Settings.RequirePasskey}})
 }
 
 func login(c *base.Call) error {
 	f := c.ReadForm("login", "password")
-	l, err := c.Member.Accounts.Login(c.Request().Context(), f.Text("name"), f.Secret("password"), c.Origin())
+	l, err := c.Member.Accounts.WebLogin(c.Request().Context(), f.Text("name"), f.Secret("password"), c.Origin())
 	if err != nil {
 		c.Console.Log.Warn("login refused", "from", c.RealIP())
 		httpserve.SetRetryAfter(c, httperr.Classify(err).RetryAfter)

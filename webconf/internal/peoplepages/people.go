@@ -184,6 +184,7 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		return c.Show(PersonFormOf(c.Glance(), &p, c.Actor.Name, f))
 	case "password":
 		d.Title, d.Button = "Set temporary password for "+p.Name, "Set temporary password"
+		d.Once = true
 		d.Text = []string{"The current password and authenticator codes stop working, and all sessions and API tokens of the account end now. " +
 			"The new password is shown to you once."}
 	case "enable":

@@ -122,7 +122,10 @@ func newSpareCode(c *base.Call) error {
 		return err
 	}
 	defer clear(code)
-	return c.Show(domainView{View: domains.ViewOf(c.Member.State(), label), Path: paths.Domain(label), NewSpare: string(code)}.Page(f))
+
+	page := domainView{View: domains.ViewOf(c.Member.State(), label), Path: paths.Domain(label), NewSpare: string(code)}.Page(f)
+	page.Secret = true
+	return c.Show(page)
 }
 
 func holdCeremony(c *base.Call) error {

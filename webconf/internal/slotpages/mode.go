@@ -125,11 +125,16 @@ func setMode(c *base.Call) error {
 
 		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.Member.Name())
 		if mode == fsm.Manual && f.Secret("new") != "" {
-			unchanged += " The new authentication code that you entered was not set there."
+			unchanged += " The new authentication code that you entered was not set there, because that needs the current one."
 		}
 
 		err = c.Member.Slots.SetMode(ctx, c.Actor, label, mode, old, f.Code("new"))
-		if same, _ := errors.AsType[slots.SameModeError](err); same.Settled && c.Answer != nil {
+		same, _ := errors.AsType[slots.SameModeError](err)
+		if same.Settled && mode == fsm.Manual && f.Secret("old") != "" && f.Secret("new") != "" { // all selected nodes are to have the new code
+			done = fmt.Sprintf("Slot %s was already in manual mode on %s, and has the new authentication code now.", label, c.Member.Name())
+			return done, c.Member.Slots.ChangeCode(ctx, c.Actor, label, f.FullCode("old"), f.Code("new"))
+		}
+		if same.Settled && c.Answer != nil {
 			c.Answer.Unchanged = unchanged // only a page of results shows this in place of the refusal
 		}
 		return done, err

@@ -41,12 +41,14 @@ func clusterSet(a *base.App) *cobra.Command {
 		Long: `Change settings that apply to all nodes. Settings that you do not name stay as they are. An
 empty VALUE ("") restores the default.
 
-  clock_limit   how far clocks may differ before no certificates are issued: 1s to 5m, or a
-                number of seconds
-  session_idle  inactivity after which people are logged out of WebConf: 1m to 8h, or a number
-                of minutes
-  package_life  how long a package can be imported: 1h to 2160h, or a number of hours
-  notice        a line above the login form
+  clock_limit      how far clocks may differ before no certificates are issued: 1s to 5m, or a
+                   number of seconds
+  session_idle     inactivity after which people are logged out of WebConf: 1m to 8h, or a
+                   number of minutes
+  package_life     how long a package can be imported: 1h to 2160h, or a number of hours
+  notice           a line above the login form
+  require_passkey  yes: people log in to WebConf with a passkey or a certificate. Those who have
+                   neither can use their password only to add one
 
 Only one person can change settings at a time. If somebody else is doing so, the command fails
 and names them. With --take-over you take their place: what they have not saved can no longer be

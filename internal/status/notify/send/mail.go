@@ -203,7 +203,7 @@ func (m *mailer) compose(messages []notify.Message) *gomail.Msg {
 		}
 	}
 
-	fmt.Fprintf(&body, "Keyferry sent this mail to the recipient %q of its configuration file.\n", m.Name)
+	fmt.Fprintf(&body, "Keyferry sent this mail to its recipient %q.\n", m.Name)
 
 	l := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
 	l.FromMailAddress(m.from)
