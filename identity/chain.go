@@ -5,8 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // In this package, poc is the certificate of the cluster's owner, and pic is the identity certificate that the owner has signed for a node or
@@ -68,19 +68,6 @@ func DecodeRequest(file []byte) (*x509.CertificateRequest, error) {
 	return ParseRequest(all[0])
 }
 
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(b) > maxFile {
-		err = fmt.Errorf("%s is too large for certificates: the limit is %d KiB", path, maxFile>>10)
-	}
-	return b, err
-}
-
 // MadeBy checks that the owner key of poc has signed c, regardless of validity periods.
 func MadeBy(c, poc *x509.Certificate) error {
 	if !bytes.Equal(c.RawIssuer, poc.RawSubject) {
@@ -103,7 +90,7 @@ func OwnerOf(pic *x509.Certificate, owners []*x509.Certificate) *x509.Certificat
 }
 
 func readWith[T any](path string, decode func([]byte) (T, error)) (v T, err error) {
-	b, err := readFile(path)
+	b, err := files.Read(path, maxFile, "certificates")
 	if err != nil {
 		return v, err
 	}

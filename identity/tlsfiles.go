@@ -6,11 +6,14 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // Authorities reads the certificates by which another program's server is verified.
 func Authorities(path string) (*x509.CertPool, error) {
-	b, err := os.ReadFile(path)
+	const limit = 16 << 20 // a bundle of all public roots has 220 kB
+	b, err := files.Read(path, limit, "certificates")
 	if err != nil {
 		return nil, err
 	}

@@ -47,3 +47,19 @@ func TestNamedCode(t *testing.T) {
 	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK,
 		"code of slot hard is now stored on node1")
 }
+
+func TestWeakCodeGetsWarning(t *testing.T) {
+	t.Parallel()
+	one := newCluster(t, 1)[0]
+	one.administrator(t)
+	b := one.loggedIn(t)
+	const warning = "The new authentication code is easy to guess"
+	b.follow(b.post("/new-slot", "label", "root", "mode", fsm.Manual, "code", "12345678", "again", "12345678")).
+		wants(t, http.StatusOK, "Slot root is ready on node1.", warning)
+
+	page := b.follow(b.post("/slots/root/code", "old", "\ufeff12345678\r\n", "new", testCode, "again", testCode))
+	page.wants(t, http.StatusOK, "has been changed")
+	if strings.Contains(page.body, warning) {
+		t.Error("a good code gets the warning")
+	}
+}

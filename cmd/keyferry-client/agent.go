@@ -30,7 +30,9 @@ Private keys need the PIN. To serve only some users, name them or their groups.
 For a web server, name the user of its workers.
 
 With --credential, the agent is one of the replicas of a client. It only reads
-that file, and switches to a new credential when the file changes.`,
+that file, and switches to a new credential when the file changes.
+
+SIGTERM and SIGINT stop the agent. It ignores SIGHUP.`,
 		Example: "  keyferry-client agent --allow-user www-data",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -43,6 +45,8 @@ that file, and switches to a new credential when the file changes.`,
 			if err != nil {
 				return err
 			}
+
+			signal.Ignore(syscall.SIGHUP) // scripts send it to reload a service, and the agent notices new credentials without it
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second signal does not wait for calls

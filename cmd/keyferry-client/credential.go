@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/spf13/cobra"
 )
 
@@ -41,7 +42,7 @@ once, and is not in the file.
 If the command is interrupted, repeat it with the same code.`,
 		Example: "  keyferry-client credential create credential.json",
 		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if pinFile == "-" {
+			if files.IsStdin(pinFile) {
 				return errors.New("standard input is for the enrollment code: give the PIN in a file")
 			} else if c.Flags().Changed("pin-file") {
 				if o.PIN, _, err = readPIN(c, pinFile); err != nil {

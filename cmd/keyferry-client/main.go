@@ -21,16 +21,39 @@ import (
 )
 
 func main() {
+	status := exitFailed
 	err := proc.ProtectMemory()
 	if err == nil {
-		err = newRoot().ExecuteContext(context.Background())
+		status, err = execute(context.Background(), newRoot())
 	}
-	if err != nil {
-		if !errors.Is(err, errReported) {
-			fmt.Fprintln(os.Stderr, "keyferry-client:", redact(err.Error()))
-		}
-		os.Exit(1)
+	if err != nil && !errors.Is(err, errReported) {
+		fmt.Fprintln(os.Stderr, "keyferry-client:", redact(err.Error()))
 	}
+	os.Exit(status)
+}
+
+const (
+	exitFailed = 1
+	exitUsage  = 2
+)
+
+// execute runs a command, and returns its exit status.
+func execute(ctx context.Context, root *cobra.Command) (int, error) {
+	started := false // cobra has accepted the command, its flags and its arguments
+	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	c, err := root.ExecuteContextC(ctx)
+	switch {
+	case err == nil:
+		return 0, nil
+	case started:
+		return exitFailed, err
+	}
+
+	err = fmt.Errorf("%s\nThis is wrong usage, and nothing was done. See \"%s --help\"", strings.TrimSpace(err.Error()), c.CommandPath())
+	if c.Name() == "status" { // its 1 is an answer: that programs cannot sign
+		return exitUsage, err
+	}
+	return exitFailed, err // as released
 }
 
 // errReported ends a command that has already printed its problems.
@@ -54,7 +77,10 @@ func newRoot() *cobra.Command {
 machine. The agent sends each request to a node that works.
 
 To set it up, add a PKCS#11 client in WebConf, run "keyferry-client enroll"
-with its enrollment code, and give the module and the PIN to the program.`,
+with its enrollment code, and give the module and the PIN to the program.
+
+The exit status is 0 for success, and 1 for a failure or wrong usage. The commands
+"status" and "run" describe their own.`,
 		Version:       version(),
 		SilenceUsage:  true,
 		SilenceErrors: true,

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,6 +47,16 @@ func TestBadInput(t *testing.T) {
 		_, err := run(c.input, append(strings.Fields(c.args), "--dir", dir)...)
 		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(redact(err.Error()), code[4:20]) {
 			t.Errorf("%s: %v, want %q", c.args, err, c.says)
+		}
+	}
+}
+
+func TestWrongUsage(t *testing.T) {
+	for args, want := range map[string]int{"status --sing ca": exitUsage, "status ca": exitUsage, "ping --sock x": exitFailed, "enrol": exitFailed} {
+		root := newRoot()
+		root.SetArgs(strings.Fields(args))
+		if status, err := execute(t.Context(), root); status != want || !strings.Contains(fmt.Sprint(err), "nothing was done") {
+			t.Errorf("%s: status %d, want %d: %v", args, status, want, err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -57,6 +58,22 @@ func TestRun(t *testing.T) {
 		if left, _ := os.ReadDir(temporary); status != c.status || (err != nil) != (status == 126 || status == 127) || len(left) > 0 {
 			t.Errorf("%q: status %d, want %d (%v); it leaves %v", c.args, status, c.status, err, left)
 		}
+	}
+}
+
+func TestRunWithPipedCredential(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	must(w.WriteString("\ufeff" + string(must(os.ReadFile(offlineCredential(t))))))
+	w.Close()
+
+	config := agent.Config{Credential: fmt.Sprint("/dev/fd/", r.Fd()), Log: slog.New(slog.DiscardHandler),
+		Token: func(p11client.Slot) agent.Handler { return nil }}
+	if status, err := runWithAgent(t.Context(), config, []string{"true"}); status != 0 || err != nil {
+		t.Errorf("status %d, %v", status, err)
 	}
 }
 

@@ -45,7 +45,7 @@ It lists the latest requests that have failed, with their reasons. Calls that
 the agent has refused itself are shown only to their user and to root.
 
 The exit status is 1 if something keeps programs from signing, and 0 otherwise,
-also with warnings.`,
+also with warnings. Wrong usage gives 2.`,
 		Example: "  keyferry-client status\n  keyferry-client status --sign www -o json",
 		Args:    cobra.NoArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c) },

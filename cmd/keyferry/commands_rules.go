@@ -30,7 +30,7 @@ func applyRules(a *base.App, c *cobra.Command) {
 		base.Plain(c).RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
 	if !base.IsPlain(c) {
-		a.AddOutputFlag(c).RunE = a.WithOutput(c.RunE)
+		a.AddOutputFlag(c).RunE = a.WithOutput(a.WithInput(c.RunE))
 	}
 	if !base.IsPlain(c) && c.Flag("yes") == nil { // a script need not know which commands ask
 		c.Flags().Bool("yes", false, "do not ask for confirmation")

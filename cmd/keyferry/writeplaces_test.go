@@ -191,7 +191,12 @@ var writing = map[string]string{
 	"node/backups nameless":  "backup made; a backup that was brought is in a file without a name",
 	"node/backups storeFile": "backup stored",
 
-	"internal/sys/files Replace": "for its callers",
+	"internal/sys/files Replace":      "for its callers",
+	"internal/sys/files saveRegular":  "as above",
+	"internal/sys/files saveToStream": "as above",
+	"internal/sys/files rename":       "as above",
+	"internal/sys/files overwrite":    "as above",
+	"internal/sys/files spool":        "a copy of a pipe, without a name",
 
 	"node/store WriteFile": "of the next four, whole or not at all",
 	"node/nodekey Open":    "the first start of all: the next one makes the key again",
@@ -219,6 +224,8 @@ var writing = map[string]string{
 	"identity PutRequest":                         "files that people carry: whole or not at all, and the command says so",
 	"identity WriteCertificates":                  "as above",
 	"cmd/keyferry/internal/base WriteWhole":       "as above",
+	"cmd/keyferry/internal/certcmd savePublic":    "as above",
+	"internal/p11client/agent save":               "as above",
 	"cmd/keyferry/internal/peoplecmd createToken": "as above",
 	"cmd/keyferry/internal/daemoncmd writeBundle": "as above",
 
@@ -239,7 +246,7 @@ var writing = map[string]string{
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.
 func TestEveryWriteIsKnown(t *testing.T) {
-	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile|files\.(Write|Replace))$`)
+	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile|files\.(Write|Replace|Save|SaveBytes))$`)
 	found := map[string]bool{}
 	for _, p := range listPackages(t) {
 		dir := p.path

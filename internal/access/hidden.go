@@ -63,7 +63,9 @@ func redactWord(text, word string) (done string) {
 	return done + text
 }
 
-func inName(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' }
+func inName(r rune) bool {
+	return unicode.IsLetter(r) || unicode.IsMark(r) || unicode.IsDigit(r) || r == '-' || r == '_'
+}
 
 // indexWord is strings.Index for a match that is not part of a longer name.
 func indexWord(text, word string) int {

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/support"
+	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -54,6 +55,9 @@ func Run(ctx context.Context, opts Options) error {
 
 	cfg, err := config.Read(opts.ConfigPath)
 	if err != nil {
+		return err
+	}
+	if err := datadir.RefuseRoot(cfg.DataDir); err != nil {
 		return err
 	}
 

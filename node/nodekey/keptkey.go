@@ -9,10 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/crypto/argon2"
 )
@@ -52,40 +53,34 @@ const (
 var ErrPassphrase = errors.New("this is not the passphrase of the node key")
 
 // CheckPassphrase validates a new passphrase.
-func CheckPassphrase(passphrase []byte) error {
+func CheckPassphrase(typed []byte) error {
+	passphrase := secrets.Canonical(typed)
+	defer clear(passphrase)
+
 	switch {
-	case !utf8.Valid(passphrase):
+	case !utf8.Valid(typed):
 		return acts.Refuse("the passphrase is not valid UTF-8")
 	case utf8.RuneCount(passphrase) < minPassphrase:
 		return acts.Refuse("the passphrase has %d characters; it needs at least %d", utf8.RuneCount(passphrase), minPassphrase)
 	case len(passphrase) > MaxPassphrase:
 		return acts.Refuse("the passphrase has %d bytes; at most %d are allowed", len(passphrase), MaxPassphrase)
-	case bytes.ContainsAny(passphrase, "\r\n\x00"):
+	case bytes.ContainsAny(typed, "\r\n\x00"):
 		return acts.Refuse("the passphrase must be one line")
 	}
 	return nil
 }
 
-// readPassphrases returns the passphrases that a file can stand for: its exact bytes without the line ending and, if that differs, its text
-// without what editors add. The exact form is needed because the passphrase may have been set from the same file.
+// readPassphrases returns the passphrases that a file can stand for: its line with and without the spaces around it. The spaces count if the
+// passphrase was set by piping the same file into a command.
 func readPassphrases(path string) ([][]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("the file with the passphrase of the node key: %w", err)
 	}
-	exact := bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r"))
-	text, err := files.Text(b)
-	if text = bytes.TrimSpace(text); err != nil || bytes.Equal(text, exact) {
-		clear(text)
-		return [][]byte{exact}, nil
-	}
-	return [][]byte{exact, text}, nil
-}
+	defer clear(b)
 
-func clearAll(secrets [][]byte) {
-	for _, s := range secrets {
-		clear(s)
-	}
+	line := secrets.Decode(b)
+	return slices.CompactFunc([][]byte{line, bytes.Clone(bytes.TrimSpace(line))}, bytes.Equal), nil
 }
 
 // readSealed reads node.key.sealed.
@@ -125,7 +120,10 @@ func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, erro
 	terms.Salt = make([]byte, keySalt)
 	rand.Read(terms.Salt)
 	k.Argon2 = &terms
-	aead, err := k.Argon2.cipher(passphrase)
+
+	canonical := secrets.Canonical(passphrase)
+	defer clear(canonical)
+	aead, err := k.Argon2.cipher(canonical)
 	if err != nil {
 		return k, err
 	}
@@ -138,20 +136,22 @@ func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if k.Protector == fsm.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)
 	}
-	if len(passphrase) > MaxPassphrase {
-		return nil, ErrPassphrase
-	}
 
-	aead, err := k.Argon2.cipher(passphrase)
-	if err != nil {
-		return nil, err
+	forms := secrets.Forms(passphrase)
+	defer secrets.Clear(forms)
+	for _, form := range forms {
+		if len(form) > MaxPassphrase {
+			continue
+		}
+		aead, err := k.Argon2.cipher(form)
+		if err != nil {
+			return nil, err
+		}
+		if key, err := aead.Open(nil, nil, k.Sealed, []byte(sealedFormat)); err == nil {
+			return key, nil
+		}
 	}
-
-	key, err := aead.Open(nil, nil, k.Sealed, []byte(sealedFormat))
-	if err != nil {
-		return nil, ErrPassphrase
-	}
-	return key, nil
+	return nil, ErrPassphrase
 }
 
 func (a *argonParams) cipher(passphrase []byte) (cipher.AEAD, error) {

@@ -2,7 +2,6 @@ package nodekey
 
 import (
 	"bytes"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -24,8 +24,9 @@ func (k *Key) CheckFile(passphrase []byte) error {
 	if err != nil {
 		return acts.Refusing(err)
 	}
-	defer clearAll(filed)
-	if !slices.ContainsFunc(filed, func(p []byte) bool { return subtle.ConstantTimeCompare(p, passphrase) == 1 }) {
+	defer secrets.Clear(filed)
+
+	if !slices.ContainsFunc(filed, func(p []byte) bool { return secrets.Same(p, passphrase) }) {
 		return acts.Refuse("the passphrase differs from the one in %s, which the configuration names: "+
 			"at the next start, the node would wait for a person", k.cfg.PassphraseFile)
 	}

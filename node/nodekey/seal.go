@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -138,7 +139,7 @@ func (k *Key) openUnattended(kept sealedKey) error {
 	if err != nil {
 		return err
 	}
-	defer clearAll(passphrases)
+	defer secrets.Clear(passphrases)
 
 	for _, passphrase := range passphrases {
 		if err = k.openSealed(kept, passphrase); err == nil {

@@ -3,7 +3,6 @@ package people
 import (
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/guess"
+	"github.com/keyferry/keyferry/internal/sys/weak"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 	"golang.org/x/crypto/argon2"
@@ -123,7 +123,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor fsm.Actor, old, pas
 	if err := CheckPassword(password); err != nil {
 		return err
 	}
-	if password == old { // the officer who set a temporary password would still know it
+	if canonical(password) == canonical(old) { // the officer who set a temporary password would still know it
 		return acts.Refuse("the new password is the same as the current one")
 	}
 	hash, err := a.hash(ctx, password)
@@ -142,13 +142,14 @@ func CheckPassword(password string) error {
 	if !utf8.ValidString(password) {
 		return acts.Refuse("the password is not valid UTF-8")
 	}
+	password = canonical(password)
 	if n := utf8.RuneCountInString(password); n < MinPassword {
 		return acts.Refuse("the password has %s; it needs at least %d", acts.Plural(n, "character"), MinPassword)
 	}
 	if len(password) > maxPassword {
 		return acts.Refuse("the password has %d bytes; at most %d are allowed", len(password), maxPassword)
 	}
-	if why := weakness(password); why != "" {
+	if why := weak.Reason(password); why != "" {
 		return acts.Refuse("the password is easy to guess, because it %s. Use several unrelated words, or a password manager", why)
 	}
 	return nil
@@ -173,7 +174,7 @@ func readCost(memory, passes, threads int) (hashCost, error) {
 func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
-	sum, err := a.argon2(ctx, password, salt, a.cost, hashSize)
+	sum, err := a.argon2(ctx, canonical(password), salt, a.cost, hashSize)
 	return a.cost.encode(salt, sum), err
 }
 
@@ -195,8 +196,7 @@ func (a *Accounts) verify(ctx context.Context, encoded, password string) (bool, 
 	if err1 != nil || err2 != nil || len(want) < 16 || len(want) > 64 {
 		return false, errors.New("a stored password has an unknown form")
 	}
-	got, err := a.argon2(ctx, password, salt, cost, uint32(len(want)))
-	return err == nil && subtle.ConstantTimeCompare(got, want) == 1, err
+	return a.matches(ctx, password, salt, cost, want)
 }
 
 // argon2 derives a key once a hashing slot is free, and returns the memory to the system if no other hash is running.

@@ -5,12 +5,14 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
+	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"regexp"
 	"strconv"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -41,7 +43,7 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 func (a *Accounts) SealUnder(ctx context.Context, passphrase, plain, name []byte) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, string(passphrase), salt, a.cost)
+	aead, err := a.sealer(ctx, canonical(string(passphrase)), salt, a.cost)
 	if err != nil {
 		return "", err
 	}
@@ -80,14 +82,36 @@ func (a *Accounts) OpenSealed(ctx context.Context, sealed string, passphrase, na
 		return nil, errors.New("it is stored with unknown parameters")
 	}
 
-	aead, err := a.sealer(ctx, string(passphrase), salt, cost)
-	if err != nil {
-		return nil, err
-	}
-
-	plain, err := aead.Open(nil, nil, box, name)
-	if err != nil {
-		return nil, ErrSealedUnder
-	}
-	return plain, nil
+	return a.open(ctx, string(passphrase), salt, cost, box, name)
 }
+
+// open decrypts box under the first form of a password that fits. It returns ErrSealedUnder if none does.
+func (a *Accounts) open(ctx context.Context, password string, salt []byte, cost hashCost, box, name []byte) ([]byte, error) {
+	for _, form := range secrets.Forms([]byte(password)) {
+		aead, err := a.sealer(ctx, string(form), salt, cost)
+		if err != nil {
+			return nil, err
+		}
+		if plain, err := aead.Open(nil, nil, box, name); err == nil {
+			return plain, nil
+		}
+	}
+	return nil, ErrSealedUnder
+}
+
+// matches reports whether a form of a password has the hash want. All forms count as one guess.
+func (a *Accounts) matches(ctx context.Context, password string, salt []byte, cost hashCost, want []byte) (bool, error) {
+	for _, form := range secrets.Forms([]byte(password)) {
+		got, err := a.argon2(ctx, string(form), salt, cost, uint32(len(want)))
+		if err != nil {
+			return false, err
+		}
+		if subtle.ConstantTimeCompare(got, want) == 1 {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// canonical returns the form in which a new password is hashed.
+func canonical(password string) string { return string(secrets.Canonical([]byte(password))) }

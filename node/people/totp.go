@@ -37,7 +37,7 @@ func sealLabel(account string) []byte { return []byte("keyferry totp\x00" + acco
 func (a *Accounts) seal(ctx context.Context, account, password string, secret []byte) (salt, sealed []byte, err error) {
 	salt = make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, password, salt, a.cost)
+	aead, err := a.sealer(ctx, canonical(password), salt, a.cost)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -45,15 +45,11 @@ func (a *Accounts) seal(ctx context.Context, account, password string, secret []
 }
 
 func (a *Accounts) unseal(ctx context.Context, account fsm.Account, password string) ([]byte, error) {
-	aead, err := a.sealer(ctx, password, account.TOTP.Salt, a.cost)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := aead.Open(nil, nil, account.TOTP.Sealed, sealLabel(account.Name))
-	if err != nil {
+	secret, err := a.open(ctx, password, account.TOTP.Salt, a.cost, account.TOTP.Sealed, sealLabel(account.Name))
+	if errors.Is(err, ErrSealedUnder) {
 		return nil, errors.New("the secret of the authenticator codes cannot be decrypted with the account's password")
 	}
-	return secret, nil
+	return secret, err
 }
 
 // reseal seals the secret of an account under its next password; nil when it has none.

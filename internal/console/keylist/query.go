@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/p11uri"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
+	"golang.org/x/text/unicode/norm"
 )
 
 // A Query is a search for a key or a certificate. The zero Query matches everything.
@@ -29,7 +30,7 @@ func ParseQuery(text string) Query {
 		return Query{Text: u.String(), uri: &u}
 	}
 	lower := strings.ToLower(q.Text)
-	q.words = strings.FieldsFunc(strings.TrimPrefix(lower, "subject="), func(r rune) bool { return strings.ContainsRune(" \t\r\n\u00a0,=/\"", r) })
+	q.words = strings.FieldsFunc(fold(strings.TrimPrefix(lower, "subject=")), func(r rune) bool { return strings.ContainsRune(" \t\r\n\u00a0,=/\"", r) })
 	value := strings.TrimSpace(lower[strings.LastIndex(lower, "=")+1:]) // OpenSSL prints "serial=0A1B"
 	digits := strings.Join(strings.FieldsFunc(strings.TrimPrefix(value, "0x"), func(r rune) bool { return r == ':' || r <= ' ' || r == '\u00a0' }), "")
 	if strings.Trim(digits, "0123456789abcdef") == "" {
@@ -43,9 +44,12 @@ func (q Query) In(name string) bool {
 	if len(q.words) == 0 {
 		return q.Text == ""
 	}
-	name = strings.ToLower(name)
+	name = fold(name)
 	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(name, word) })
 }
+
+// fold makes texts equal that differ in case, or in whether a letter and its accent are one character.
+func fold(text string) string { return norm.NFC.String(strings.ToLower(text)) }
 
 func (q Query) isPrefixOf(digest string) bool {
 	return len(q.hex) >= minDigits && strings.HasPrefix(digest, q.hex)

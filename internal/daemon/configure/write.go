@@ -3,45 +3,21 @@ package configure
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/softhsm"
-	"golang.org/x/sys/unix"
 )
 
-// writeFile replaces a file atomically, and keeps its owner, permissions and a link to it. A new file gets mode and the account's group.
+// writeFile saves a file of the configuration. A new one gets mode and the account's group.
 func writeFile(path string, text []byte, mode fs.FileMode, account systemd.Account) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-
-	uid := -1
-	gid := int(account.GID)
-	if old, err := os.Stat(path); err == nil {
-		owner := old.Sys().(*syscall.Stat_t)
-		mode = old.Mode().Perm()
-		uid = int(owner.Uid)
-		gid = int(owner.Gid)
-	}
-
-	dir := filepath.Dir(path)
-	if err := makeDir(dir); err != nil {
+	if err := makeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-
-	if err := files.Replace(path, func(f *os.File) error {
-		_, err := f.Write(text)
-		return cmp.Or(err, f.Chown(uid, gid), f.Chmod(mode), copyACL(path, f))
-	}); err != nil {
-		return fmt.Errorf("writing %s: %w", path, err)
-	}
-	return files.SyncDir(dir)
+	return files.SaveBytes(files.Output{Path: path, Mode: mode, Owner: &files.Owner{UID: -1, GID: int(account.GID)}}, text)
 }
 
 // makeDir creates the missing directories of a path, so that the daemon can traverse them regardless of root's umask.
@@ -53,20 +29,6 @@ func makeDir(dir string) error {
 		return err
 	}
 	return cmp.Or(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
-}
-
-// copyACL preserves the permissions that setfacl has granted.
-func copyACL(from string, to *os.File) error {
-	const name = "system.posix_acl_access"
-	acl := make([]byte, 64<<10)
-	n, err := unix.Getxattr(from, name, acl)
-	if errors.Is(err, unix.ENODATA) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTSUP) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return unix.Fsetxattr(int(to.Fd()), name, acl[:n], 0)
 }
 
 // softHSM is a node's private SoftHSM configuration and token directory. Debian's are shared by the group softhsm, and one

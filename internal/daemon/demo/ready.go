@@ -83,18 +83,21 @@ func (c *Cluster) writeReady() error {
 	return writeJSON(c.opts.ReadyFile, r)
 }
 
-// writeJSON replaces a file atomically. Only its owner can read it.
+// writeJSON saves a file. Only its owner can read a new one.
 func writeJSON(path string, v any) error {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	return files.Write(path, append(b, '\n'), 0o600)
+	return files.SaveBytes(files.Output{Path: path, Mode: 0o600}, append(b, '\n'))
 }
 
 // removeReady removes the ready file, so that an old one is not mistaken for this run's.
 func (c *Cluster) removeReady() error {
-	if err := os.Remove(c.opts.ReadyFile); c.opts.ReadyFile != "" && err != nil && !errors.Is(err, os.ErrNotExist) {
+	if c.opts.ReadyFile == "" || files.IsStream(c.opts.ReadyFile) {
+		return nil
+	}
+	if err := os.Remove(c.opts.ReadyFile); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

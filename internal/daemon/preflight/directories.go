@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/codefiles"
@@ -17,7 +18,7 @@ import (
 func (c *checker) dataDir() {
 	const subject = "data_dir"
 	dir := c.cfg.DataDir
-	if !c.passes(subject, c.creatableDir(dir)) {
+	if !c.passes(subject, c.creatableDir(dir)) || !c.passes(subject, datadir.RefuseRoot(dir)) {
 		return
 	}
 

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"sync"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // maxLog limits the bytes of each log in a bundle. That is several thousand lines.
@@ -44,21 +45,13 @@ func lastLines(text []byte) []byte {
 
 // Tail returns the last lines of a log file.
 func Tail(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return "", err
-	}
-	if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is not a regular file", path)
-	}
-
-	f, err := os.Open(path)
+	f, size, err := files.OpenSeekable(path)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
 
-	text, err := io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-maxLog-1), maxLog+1))
+	text, err := io.ReadAll(io.NewSectionReader(f, max(0, size-maxLog-1), maxLog+1))
 	switch {
 	case err != nil:
 		return "", err

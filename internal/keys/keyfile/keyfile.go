@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -39,7 +39,7 @@ type Ask func(prompt string) ([]byte, error)
 // Read reads the private key in a file. If there are several, choice is the name or number of one. ask is called only
 // when no password that is known so far, including the empty one, fits.
 func Read(path, choice string, ask Ask) (*Key, error) {
-	f, err := os.Open(path)
+	f, err := files.Open(path)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/rawsock"
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
 )
@@ -52,7 +53,8 @@ type Config struct {
 	// start, and leaves systemd to that command.
 	Ready func()
 
-	dial failover.Dialer // for tests
+	piped *enrollment     // the credential, if it came from a pipe
+	dial  failover.Dialer // for tests
 }
 
 type agent struct {
@@ -82,6 +84,13 @@ type service struct {
 
 // Run serves until ctx ends, and then finishes the calls in flight. It needs no node to start, and as a service no enrollment.
 func Run(ctx context.Context, config Config) error {
+	if files.IsStream(config.Credential) {
+		e, err := readPipedCredential(config.Credential)
+		if err != nil {
+			return err
+		}
+		config.piped = &e
+	}
 	if err := config.check(); err != nil {
 		return err
 	}
@@ -135,6 +144,9 @@ func (c Config) check() error {
 }
 
 func (c Config) enrollment() (enrollment, error) {
+	if c.piped != nil {
+		return *c.piped, nil
+	}
 	if c.Credential != "" {
 		return readCredential(c.Credential)
 	}
@@ -149,6 +161,10 @@ func (a *agent) reload() {
 
 // reloadLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
 func (a *agent) reloadLocked() {
+	if a.piped != nil && a.service != nil { // it cannot change
+		return
+	}
+
 	file, err := os.Stat(cmp.Or(a.Credential, store(a.Dir).path(enrollmentFile)))
 	// Nothing is to be done if the last read has succeeded, and the file is unchanged.
 	if err == nil && a.loadErr == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {

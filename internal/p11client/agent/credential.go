@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"golang.org/x/sys/unix"
 )
 
@@ -30,8 +31,20 @@ type CredentialFile struct {
 }
 
 // readCredential follows links and accepts any mode, because Kubernetes links the files of a secret and lets everyone read them.
-func readCredential(path string) (e enrollment, err error) {
+func readCredential(path string) (enrollment, error) {
 	content, err := files.ReadSmall(path)
+	return parseCredential(path, content, err)
+}
+
+// readPipedCredential reads a credential that can be read only once, such as the output of a secret store's command.
+func readPipedCredential(path string) (enrollment, error) {
+	content, err := files.Read(path, 1<<20, "a credential")
+	return parseCredential(path, content, err)
+}
+
+// parseCredential returns the credential in the content of a file, or explains the error of reading it.
+func parseCredential(path string, content []byte, err error) (enrollment, error) {
+	var e enrollment
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
 		err = cause.Err
 	}
@@ -41,7 +54,7 @@ func readCredential(path string) (e enrollment, err error) {
 		return e, fmt.Errorf("this user (uid %d) may not read the credential %s: change its mode or group, in Kubernetes with fsGroup", os.Geteuid(), path)
 	case err != nil:
 		return e, fmt.Errorf(`the credential %s cannot be read (%w): name the file that "keyferry-client credential create" has written`, path, err)
-	case json.Unmarshal(content, &e) != nil || !e.complete(): // the error could quote a secret
+	case json.Unmarshal(secrets.Decode(content), &e) != nil || !e.complete(): // the error could quote a secret
 		return e, fmt.Errorf(`%s is not a whole credential: use the file as "keyferry-client credential create" has written it, not encoded in Base64`, path)
 	case !e.Replicas:
 		return e, fmt.Errorf("%s is the enrollment of one machine, which cannot be shared: have a crypto officer add a client for replicas", path)
@@ -53,6 +66,14 @@ func readCredential(path string) (e enrollment, err error) {
 func (f CredentialFile) dir() store      { return store(filepath.Dir(f.Path)) }
 func (f CredentialFile) name() string    { return filepath.Base(f.Path) }
 func (f CredentialFile) pending() string { return f.name() + ".pending" }
+
+// checkPath refuses a pipe, because the new key is stored beside the file before a node gets it.
+func (f CredentialFile) checkPath() error {
+	if files.IsStream(f.Path) {
+		return fmt.Errorf("%s is not a regular file, which is needed so that an interrupted command can be repeated: name one", f.Path)
+	}
+	return nil
+}
 
 func (f CredentialFile) check() error {
 	if err := checkOptions(f.PIN, f.Address); err != nil {
@@ -66,6 +87,9 @@ func (f CredentialFile) check() error {
 
 // CheckCreate returns an error if Create would fail with any code.
 func (f CredentialFile) CheckCreate() error {
+	if err := f.checkPath(); err != nil {
+		return err
+	}
 	if _, err := os.Lstat(f.Path); err == nil {
 		if _, err := os.Lstat(f.dir().path(f.pending())); err != nil { // otherwise the code decides whether this repeats an attempt
 			return f.exists()
@@ -81,7 +105,7 @@ func (f CredentialFile) exists() error {
 // CheckReplace returns an error if Replace would fail with any code.
 func (f CredentialFile) CheckReplace() error {
 	_, err := readCredential(f.Path)
-	return cmp.Or(err, f.check())
+	return cmp.Or(f.checkPath(), err, f.check())
 }
 
 // Create writes a credential with a new PIN, and passes the result to show. Until show has succeeded, it can be repeated with the
@@ -175,11 +199,30 @@ func (f CredentialFile) write(code p11client.EnrollmentCode, newPIN bool, show f
 	if newPIN {
 		result.PIN = p.PIN
 	}
-	if err = save(dir, f.name(), e); err == nil {
+	if err = f.save(e); err == nil {
 		err = show(result)
 	}
 	if err != nil {
 		return fmt.Errorf("%w; repeat the command with the same code", err)
 	}
 	return os.Remove(dir.path(f.pending()))
+}
+
+// save writes the file. If root creates it, it belongs to the owner of its directory.
+func (f CredentialFile) save(e enrollment) error {
+	content, err := json.MarshalIndent(e, "", "  ")
+	if err != nil {
+		return err
+	}
+
+	out := files.Output{Path: f.Path, Mode: 0o600}
+	var dir unix.Stat_t
+	if os.Geteuid() == 0 && unix.Stat(string(f.dir()), &dir) == nil && dir.Uid != 0 {
+		out.Owner = &files.Owner{UID: int(dir.Uid), GID: int(dir.Gid)}
+	}
+
+	if err := files.SaveBytes(out, append(content, '\n')); err != nil {
+		return fmt.Errorf("%s cannot be written: %w", f.Path, err)
+	}
+	return nil
 }

@@ -1,4 +1,5 @@
-// Package files writes files atomically, and reads text and secrets as administrators save them.
+// Package files reads and writes files. Open, Read, OpenSeekable and Save are for those that users name on a command line, which may be
+// pipes, links or mounted files. The other functions are for a program's own files, and for those in its settings.
 package files
 
 import (

@@ -234,7 +234,7 @@ func continueFlow(c *base.Call) error {
 		answers.Others = &restoreflow.Others{Nodes: f.Values["include"]}
 	}
 	for _, field := range NewFlowView(v, nil).Fields {
-		field.read(f, &answers)
+		field.read(c, f, &answers)
 	}
 
 	if f.Secret("recovery") != "" {
@@ -253,7 +253,7 @@ func continueFlow(c *base.Call) error {
 }
 
 // read adds the code that was entered in the field to the answers.
-func (field codeField) read(f *base.Form, answers *restoreflow.Answers) {
+func (field codeField) read(c *base.Call, f *base.Form, answers *restoreflow.Answers) {
 	if f.Secret(field.Name)+f.Secret("again-"+field.Name) == "" {
 		return
 	}
@@ -263,7 +263,7 @@ func (field codeField) read(f *base.Form, answers *restoreflow.Answers) {
 		if err := node.CheckCode(code); err != nil {
 			f.Fail(field.Name, "Slot %s: %s", field.Slot, words.Sentence(err.Error()))
 		}
-		f.Twice(field.Name, "again-"+field.Name, "authentication code of "+field.Slot)
+		c.CheckNewCode(f, field.Name, "again-"+field.Name, "authentication code of "+field.Slot)
 	}
 
 	if field.Here {

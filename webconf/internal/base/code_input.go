@@ -51,11 +51,25 @@ func (f *Form) FullCode(field string) []byte {
 	if _, known := hsm.CodeNames[named]; !known || f.Secret(field) == "" {
 		return f.Code(field)
 	}
-	code, err := hsm.NamedCode(named, f.Text(NamePrefix+field), []byte(f.Secret(field)))
+	code, err := hsm.NamedCode(named, f.Text(NamePrefix+field), f.Code(field))
 	if err != nil {
 		f.Fail(NamePrefix+field, "%s", words.Sentence(err.Error()))
 	}
 	return code
+}
+
+// CheckNewCode checks that a new authentication code was entered twice, and warns on the next page if it is easy to guess.
+func (c *Call) CheckNewCode(f *Form, field, again, what string) {
+	f.Twice(field, again, what)
+	warning := words.WeakCode(f.Code(field))
+	if warning == "" || !f.OK() {
+		return
+	}
+
+	c.Warn(warning)
+	if c.Answer == nil {
+		_ = c.Session.Save(c.Response(), c.Request()) // only memory
+	}
 }
 
 // IsWrongCode reports whether a token has refused a code.

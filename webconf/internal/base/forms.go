@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/labstack/echo/v4"
@@ -66,7 +67,7 @@ func NewForm(name string, values map[string]string) *Form {
 func (f *Form) Text(field string) string { return strings.TrimSpace(f.Values.Get(field)) }
 
 // Code is an authentication code as it was entered: with its spaces, which tokens count.
-func (f *Form) Code(field string) []byte { return []byte(f.secrets.Get(field)) }
+func (f *Form) Code(field string) []byte { return secrets.Decode([]byte(f.Secret(field))) }
 
 // Secret returns the value of a secret field as it was entered.
 func (f *Form) Secret(field string) string { return f.secrets.Get(field) }

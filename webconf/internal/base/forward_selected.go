@@ -108,15 +108,29 @@ func (c *Call) showOutcome(run forward.Run, nodes []string, local *Call) error {
 	case len(nodes) == 0:
 		return httperr.Invalid("select at least one node")
 	case !slices.ContainsFunc(run.Results, func(r forward.Result) bool { return r.Outcome != forward.Done }): // it has succeeded on all nodes
-		for _, r := range run.Results {
-			for _, warning := range r.Warnings {
-				c.Warn(r.Node + ": " + warning)
-			}
-		}
+		c.warnOf(run.Results)
 		return c.Done(LocalPath(run.Results[0].Next), forward.Summary(run.Results))
 	}
 
 	return c.SeeOther("/results/" + c.Console.Runs.Add(run).ID)
+}
+
+// warnOf passes the warnings of nodes on to the next page. One that several nodes have is shown once.
+func (c *Call) warnOf(results []forward.Result) {
+	var texts []string
+	nodes := map[string][]string{}
+	for _, r := range results {
+		for _, text := range r.Warnings {
+			if nodes[text] == nil {
+				texts = append(texts, text)
+			}
+			nodes[text] = append(nodes[text], r.Node)
+		}
+	}
+
+	for _, text := range texts {
+		c.Warn(strings.Join(slices.Compact(nodes[text]), ", ") + ": " + text)
+	}
 }
 
 // newRun returns a run for the form of this request, without results. It keeps only the fields that the route declares as not secret.

@@ -242,7 +242,8 @@ func certificateFile(c *base.Call) error {
 // fileName returns a label without the characters that file systems reject.
 func fileName(label string) string {
 	name := strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' {
+		// Many scripts write vowels as marks, and Persian and the scripts of India need the two joiners.
+		if unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit, unicode.Join_Control) || r == '-' || r == '_' {
 			return r
 		}
 		return '-'

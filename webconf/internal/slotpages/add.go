@@ -158,7 +158,7 @@ func addSlots(c *base.Call) error {
 	}
 
 	for _, o := range chosen {
-		o.checkCode(f)
+		o.checkCode(c, f)
 	}
 
 	if !f.OK() {
@@ -194,7 +194,7 @@ func addSlots(c *base.Call) error {
 	return c.Show(AddSlotsPageOf(slotOffers(c), f))
 }
 
-func (o SlotOffer) checkCode(f *base.Form) {
+func (o SlotOffer) checkCode(c *base.Call, f *base.Form) {
 	code := "code-" + o.Field()
 	if !o.Manual() {
 		if f.Secret(code) != "" { // the node must not store a code where the user expects to have it
@@ -205,7 +205,7 @@ func (o SlotOffer) checkCode(f *base.Form) {
 	if err := node.CheckCode(f.Code(code)); err != nil {
 		f.Fail(code, "Slot %s: %s", o.Slot, words.Sentence(err.Error()))
 	}
-	f.Twice(code, "again-"+o.Field(), "authentication code of "+o.Slot)
+	c.CheckNewCode(f, code, "again-"+o.Field(), "authentication code of "+o.Slot)
 }
 
 // awaitKeys gives the keys that are copied automatically a moment to arrive, so that the next page does not report them as missing.

@@ -93,7 +93,8 @@ func offerCode(t situation.Token, all situation.Tokens) base.NodeOffer {
 func changeCode(c *base.Call) error {
 	form := slotForm{name: "code", secret: []string{"old", "new", "again"}, field: "old"}
 	return form.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
-		if f.Twice("new", "again", "new code"); !f.OK() {
+		c.CheckNewCode(f, "new", "again", "new code")
+		if !f.OK() {
 			return "", nil
 		}
 		done := fmt.Sprintf("The authentication code of slot %s has been changed on %s.", label, c.Member.Name())

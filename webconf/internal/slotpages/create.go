@@ -278,7 +278,7 @@ func newSlot(c *base.Call) error {
 		if err := node.CheckCode(n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
 		}
-		f.Twice("code", "again", "authentication code")
+		c.CheckNewCode(f, "code", "again", "authentication code")
 	}
 
 	if f.Text("for") != "" {

@@ -233,7 +233,8 @@ func leaveCustody(c *base.Call) error {
 	return custodyForm(c, "leave", []string{"code", "again"}, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		mode := f.Text("mode")
 		if mode == fsm.Manual {
-			if f.Twice("code", "again", "new code"); !f.OK() {
+			c.CheckNewCode(f, "code", "again", "new code")
+			if !f.OK() {
 				return "", nil
 			}
 		}

@@ -112,7 +112,7 @@ func setMode(c *base.Call) error {
 			if here.Kept && f.Secret("new") == "" {
 				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.Member.Name())
 			}
-			f.Twice("new", "again", "new code")
+			c.CheckNewCode(f, "new", "again", "new code")
 			// This node uses its stored code. The entered one is meant for another selected node, and would count as a wrong attempt here.
 			if (situation.Token{View: here}).StoredCodeWorks() {
 				old = nil

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/audit"
 )
 
@@ -73,7 +74,7 @@ func eachAuditFile(a *base.App, args []string, use func(path string, content []b
 
 	var code *backup.Code
 	for _, path := range paths {
-		content, err := readAuditFile(path)
+		content, err := files.Read(path, audit.MaxFile, "a file of the audit log")
 		if err == nil && backup.IsSealedAudit(content) {
 			if code == nil {
 				if code, err = recoveryCode(a); err != nil {
@@ -111,7 +112,7 @@ func recoveryCode(a *base.App) (*backup.Code, error) {
 // findAuditFiles replaces each directory with the files of the audit log in it.
 func findAuditFiles(args []string) (paths []string, err error) {
 	for _, arg := range args {
-		if info, err := os.Stat(arg); err != nil {
+		if info, err := files.Stat(arg); err != nil {
 			return nil, err
 		} else if !info.IsDir() {
 			paths = append(paths, arg)
@@ -136,11 +137,4 @@ func findAuditFiles(args []string) (paths []string, err error) {
 	}
 
 	return paths, nil
-}
-
-func readAuditFile(path string) ([]byte, error) {
-	if info, err := os.Stat(path); err == nil && info.Size() > audit.MaxFile {
-		return nil, errors.New("it is too large for a file of the audit log")
-	}
-	return os.ReadFile(path)
 }

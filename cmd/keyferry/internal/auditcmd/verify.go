@@ -4,10 +4,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/spf13/cobra"
 )
@@ -48,7 +48,7 @@ Exit status:
 					before = append(before, poc)
 				}
 			}
-			f, err := os.Open(args[0])
+			f, err := files.Open(args[0])
 			if err != nil {
 				return err
 			}

@@ -2,7 +2,6 @@ package backupcmd
 
 import (
 	"fmt"
-	"io"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -61,7 +60,7 @@ the backups in this node's destinations. For others, name one of their backups w
 // locksIn returns the locks of backups that need smart cards.
 func locksIn(paths []string) (locks [][]byte, err error) {
 	for _, path := range paths {
-		f, size, err := files.OpenRegular(path)
+		f, size, err := files.OpenSeekable(path)
 		if err != nil {
 			return nil, err
 		}
@@ -111,17 +110,11 @@ func addSpareFileFlag(c *cobra.Command, paths *[]string) {
 // readSpareFiles reads the files of spare cards, so that a wrong one is found before anybody enters a code.
 func readSpareFiles(paths []string) (contents []string, err error) {
 	for _, path := range paths {
-		f, _, err := files.OpenRegular(path)
+		content, err := files.Read(path, spares.MaxFile, "the file of a spare card")
 		if err != nil {
 			return nil, err
 		}
-
-		content, err := io.ReadAll(io.LimitReader(f, spares.MaxFile+1))
-		f.Close()
-		if err == nil {
-			_, err = spares.Parse(content)
-		}
-		if err != nil {
+		if _, err := spares.Parse(content); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		contents = append(contents, string(content))

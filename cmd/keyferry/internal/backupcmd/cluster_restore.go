@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/spf13/cobra"
 )
@@ -135,7 +134,7 @@ func (r *guidedRestore) readScripted() (err error) {
 		if !ok {
 			return base.UsageError("--code-file takes SLOT=FILE")
 		}
-		if r.slotCodes[slot], err = files.ReadSecretLine(path, files.RefusePublic); err != nil {
+		if r.slotCodes[slot], err = readCodeFile(path); err != nil {
 			return fmt.Errorf("the authentication code of slot %s: %w", slot, err)
 		}
 	}

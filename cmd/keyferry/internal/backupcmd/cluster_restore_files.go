@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 )
 
 // companions are the extensions of what people keep beside backups: certificates, requests, CRLs, the recovery sheet and the configuration.
@@ -31,7 +32,7 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 
 	added := 0
 	for _, path := range found {
-		f, _, err := files.OpenRegular(path)
+		f, err := openBackup(path, slices.Contains(paths, path))
 		if err == nil {
 			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.UploadBackupRequest{File: f})
 			f.Close()
@@ -53,6 +54,24 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 	return nil
 }
 
+// openBackup opens a file that the user has named, or that was found in a directory. Nobody may ever write to a pipe that was only found.
+func openBackup(path string, named bool) (*os.File, error) {
+	if named {
+		return files.Open(path)
+	}
+	f, _, err := files.OpenRegular(path)
+	return f, err
+}
+
+// readCodeFile returns the authentication code in a file or pipe.
+func readCodeFile(path string) (string, error) {
+	if !files.IsStream(path) {
+		return files.ReadSecretLine(path, files.RefusePublic)
+	}
+	line, err := secrets.ReadFile(path)
+	return strings.TrimSpace(string(line)), err
+}
+
 func (r *guidedRestore) skipped(path string, why error) {
 	fmt.Fprintln(r.Err, base.Printable(fmt.Sprintf("Warning: %s is not used: %v.", path, why)))
 }
@@ -60,7 +79,7 @@ func (r *guidedRestore) skipped(path string, why error) {
 // findBackups replaces each directory with the files below it, except hidden ones and those of the audit log.
 func (r *guidedRestore) findBackups(paths []string) (found []string, err error) {
 	for _, root := range paths {
-		if info, err := os.Stat(root); err != nil {
+		if info, err := files.Stat(root); err != nil {
 			return nil, err
 		} else if !info.IsDir() {
 			found = append(found, root)

@@ -226,7 +226,7 @@ func (r *guidedRestore) slotCode(s restoreflow.Step) (code []byte, err error) {
 // newSlotCode asks until the two entries are the same.
 func (r *guidedRestore) newSlotCode() ([]byte, error) {
 	for {
-		code, err := r.NewSecret("Authentication code")
+		code, err := r.NewCode("Authentication code")
 		if !errors.Is(err, base.ErrEntriesDiffer) {
 			return code, err
 		}

@@ -44,7 +44,7 @@ file is replaced only if the new one has all its keys.`,
 		},
 	}
 
-	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`")
+	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`, or - for standard output")
 	a.OnNodes(c).MarkFlagsMutuallyExclusive("file", "node")
 	return c
 }

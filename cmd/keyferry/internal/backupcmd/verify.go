@@ -3,13 +3,13 @@ package backupcmd
 import (
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/spf13/cobra"
 )
 
@@ -72,18 +72,13 @@ The exit status is 0 only if nothing is wrong.`,
 }
 
 func verifyBackup(path, owner string) (v backupVerification, err error) {
-	file, err := os.Open(path)
+	file, size, err := files.OpenSeekable(path)
 	if err != nil {
 		return v, err
 	}
 	defer file.Close()
 
-	info, err := file.Stat()
-	if err != nil {
-		return v, err
-	}
-
-	f, err := backup.Read(file, info.Size())
+	f, err := backup.Read(file, size)
 	if err != nil {
 		return v, err
 	}

@@ -1,10 +1,13 @@
 package base
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"syscall"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // A BackupSource locates a backup: a file on this machine, or one that the node stores.
@@ -19,10 +22,11 @@ func LocateBackup(name, place string) (BackupSource, error) {
 	if place != "" {
 		return BackupSource{Stored: place + "/" + name}, nil
 	}
-	if info, err := os.Stat(name); err == nil && info.IsDir() {
+
+	f, err := files.Open(name)
+	if errors.Is(err, syscall.EISDIR) {
 		return BackupSource{}, fmt.Errorf("%s is a folder: pack it with \"tar -cf backup.tar FOLDER\", and use that file", name)
 	}
-	f, err := os.Open(name)
 	return BackupSource{File: f}, err
 }
 

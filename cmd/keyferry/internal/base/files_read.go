@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"crypto/x509"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -38,29 +37,12 @@ func ReadOwner(file string) (*x509.Certificate, error) {
 	return all[max(0, slices.IndexFunc(all, byItself))], nil
 }
 
-// readSmall reads a file of at most a megabyte.
-func readSmall(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	const most = 1 << 20
-	b, err := io.ReadAll(io.LimitReader(f, most+1))
-	if err == nil && len(b) > most {
-		err = fmt.Errorf("%s is too large for a certificate", file)
-	}
-	return b, err
-}
+// readSmall reads a file with certificates.
+func readSmall(file string) ([]byte, error) { return files.Read(file, 1<<20, "a certificate") }
 
 // ReadClientCertificate reads the file of a client certificate.
 func ReadClientCertificate(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, people.MaxCertificate+1))
+	b, err := readSmall(path)
 	if err == nil {
 		_, err = people.ReadCertificate(b) // a private key by mistake goes nowhere
 	}

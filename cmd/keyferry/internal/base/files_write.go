@@ -1,6 +1,7 @@
 package base
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/spf13/cobra"
@@ -25,13 +27,11 @@ var otherFormats = strings.Fields("json table yaml yml csv tsv text txt plain ra
 // FileFlag adds --file to a command that always writes a file. Such commands were released with -o for that, so -o also takes a file
 // whose name is not a format.
 func (a *App) FileFlag(c *cobra.Command, file *string) {
-	c.Flags().StringVar(file, "file", "", "`file` to write")
+	c.Flags().StringVar(file, "file", "", "`file` to write, or - for standard output")
 	output := c.Flags().StringP("output", "o", "", "output `format`: table or json")
 	check := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
 		switch {
-		case *file == "-":
-			return errors.New("this command cannot write to standard output: name a file with --file")
 		case *file == "" && slices.Contains(otherFormats, strings.ToLower(*output)) && !IsFormat(*output):
 			return fmt.Errorf("-o must be table or json, not %q, and does not change the format of the file. Name the file to write with --file", *output)
 		case *file == "" && *output != "" && !IsFormat(*output):
@@ -45,7 +45,7 @@ func (a *App) FileFlag(c *cobra.Command, file *string) {
 	}
 }
 
-// SaveFile writes the file that an operation returns to path, atomically.
+// SaveFile writes the file that an operation returns to path.
 func SaveFile[Q any](ctx context.Context, a *App, op api.Op[Q, api.File], q Q, path string) error {
 	return a.WriteWhole(path, func(w io.Writer) error { return CopyFile(ctx, a.Client(), op, q, w) }, nil)
 }
@@ -64,17 +64,10 @@ func CopyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 	return err
 }
 
-// WriteWhole writes a file, or the target of a link, atomically. A non-nil check runs before the file gets its final name.
+// WriteWhole saves a file that a user has named. Only its owner can read a new one. A non-nil check can read the content, and refuse it
+// before the file gets any of it.
 func (a *App) WriteWhole(file string, write func(io.Writer) error, check func(*os.File) error) error {
-	target, hardLinked, err := files.Target(file)
-	if err != nil {
-		return err
-	}
-	if hardLinked {
-		fmt.Fprintf(a.Err, "Warning: %s has other hard links, which keep the old content. Use symbolic links instead.\n", target)
-	}
-
-	return files.Replace(target, func(f *os.File) error {
+	return files.Save(a.Output(file), func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {
 			return err
 		}
@@ -83,4 +76,35 @@ func (a *App) WriteWhole(file string, write func(io.Writer) error, check func(*o
 		}
 		return check(f)
 	})
+}
+
+// Output describes a private file for files.Save. If that file is standard output, the command prints nothing else there from now on.
+func (a *App) Output(file string) files.Output {
+	o := files.Output{Path: file, Mode: 0o600, Stdout: a.Stdout, Warn: func(text string) { a.Note("Warning: " + text) }}
+	if !files.IsStdout(file) {
+		return o
+	}
+
+	a.Out = a.Err
+	a.Answered = true
+	if a.writesToTerminal() {
+		o.Stdout = textOnly{a.Stdout}
+	}
+	return o
+}
+
+// textOnly keeps an archive from a terminal, as tar and gzip do.
+type textOnly struct{ terminal io.Writer }
+
+func (t textOnly) Write(b []byte) (int, error) {
+	if bytes.IndexByte(b, 0) >= 0 {
+		return 0, errors.New("this file is not text, and standard output is a terminal: redirect it, or name a file")
+	}
+	return t.terminal.Write(b)
+}
+
+// RefuseRoot keeps root from creating objects in the SoftHSM or NSS tokens of another user, such as those of the daemon.
+func RefuseRoot(module hsm.Config) error {
+	dir := module.Folder()
+	return files.RefuseRoot(dir, "the token directory "+dir)
 }

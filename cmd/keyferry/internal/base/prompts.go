@@ -1,16 +1,17 @@
 package base
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"golang.org/x/term"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 )
 
 // Secrets asks for codes: on a terminal without showing them, otherwise one to a line of standard input.
@@ -41,19 +42,26 @@ func (a *App) once(prompt string, ask func(prompt string) ([]byte, error)) ([]by
 
 // ReadSecret asks for one secret. Unlike Secrets, it asks again for each node of a command.
 func (a *App) ReadSecret(prompt string) ([]byte, error) {
-	if f := TerminalOf(a.In); f != nil {
-		defer a.Progress.Pause()()
-		fmt.Fprintf(a.Err, "%s: ", prompt)
-		defer fmt.Fprintln(a.Err)
-		return term.ReadPassword(int(f.Fd()))
+	defer a.Progress.Pause()()
+
+	in := a.Input()
+	if _, taken := a.In.(fileOnInput); taken {
+		terminal, err := os.Open("/dev/tty")
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", prompt, errFileOnInput)
+		}
+		defer terminal.Close()
+		in = secrets.NewReader(terminal)
 	}
-	r := bufio.NewReader(a.In)
-	a.In = r
-	line, err := r.ReadBytes('\n')
-	if err != nil && !(errors.Is(err, io.EOF) && len(line) > 0) {
+
+	secret, err := in.Secret(a.Err, prompt)
+	switch {
+	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%s: nothing to read on standard input: %w", prompt, err)
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", prompt, err)
 	}
-	return bytes.TrimRight(line, "\r\n"), nil
+	return secret, nil
 }
 
 // IsTerminal reports whether the command can prompt a user.
@@ -63,31 +71,39 @@ func (a *App) IsTerminal() bool { return TerminalOf(a.In) != nil }
 func (a *App) Ask(prompt string) (string, error) {
 	defer a.Progress.Pause()()
 	fmt.Fprint(a.Err, prompt)
-	var line []byte
-	for one := make([]byte, 1); ; line = append(line, one[0]) {
-		if _, err := io.ReadFull(a.In, one); err != nil || one[0] == '\n' {
-			return string(line), err
-		}
-	}
+	line, err := a.Input().Line()
+	return string(line), err
 }
 
 // ErrEntriesDiffer is the error of NewSecret for a slip.
 var ErrEntriesDiffer = errors.New("the two entries differ")
 
-// NewSecret asks for a code that is being chosen: twice on a terminal, where a slip would not be seen.
-func (a *App) NewSecret(prompt string) ([]byte, error) {
+// NewSecret asks for a secret that is being chosen: twice on a terminal, where a slip would not be seen.
+func (a *App) NewSecret(prompt string) ([]byte, error) { return a.once(prompt, a.readNewSecret) }
+
+// NewCode is NewSecret for the authentication code of a token. It warns of one that is easy to guess.
+func (a *App) NewCode(prompt string) ([]byte, error) {
 	return a.once(prompt, func(prompt string) ([]byte, error) {
-		secret, err := a.ReadSecret(prompt)
-		if err != nil || !a.IsTerminal() {
-			return secret, err
+		code, err := a.readNewSecret(prompt)
+		if warning := words.WeakCode(code); warning != "" {
+			a.Note("Warning: " + warning)
 		}
-		again, err := a.ReadSecret("Repeat it")
-		defer clear(again)
-		if err == nil && !bytes.Equal(secret, again) {
-			return nil, ErrEntriesDiffer
-		}
-		return secret, err
+		return code, err
 	})
+}
+
+func (a *App) readNewSecret(prompt string) ([]byte, error) {
+	secret, err := a.ReadSecret(prompt)
+	if err != nil || !a.IsTerminal() {
+		return secret, err
+	}
+
+	again, err := a.ReadSecret("Repeat it")
+	defer clear(again)
+	if err == nil && !bytes.Equal(secret, again) {
+		return nil, ErrEntriesDiffer
+	}
+	return secret, err
 }
 
 // Confirm asks before something is overwritten or believed. Where nobody can be asked, only --yes goes on.
@@ -139,11 +155,15 @@ func (a *App) Offer(question string) (bool, error) {
 
 // IsWatched reports whether a person both types and reads. A script that captures the output may still have a terminal as its input.
 func (a *App) IsWatched() bool {
+	return a.IsTerminal() && a.writesToTerminal() && a.Format != FormatJSON
+}
+
+func (a *App) writesToTerminal() bool {
 	out := a.Stdout
 	if p, ok := out.(progressWriter); ok {
 		out = p.to
 	}
-	return a.IsTerminal() && TerminalOf(out) != nil && a.Format != FormatJSON
+	return TerminalOf(out) != nil
 }
 
 // AskManagementKey asks for the management key of a YubiKey.
@@ -175,7 +195,7 @@ func (a *App) AskSentence(want string) (string, error) {
 		prompt = "This cannot be undone. Type this sentence:\n" + want + "\n"
 	}
 	line, err := a.Ask(prompt)
-	if err != nil && line == "" {
+	if err != nil {
 		return "", fmt.Errorf("nothing was changed. To confirm, give this sentence on standard input: %q", want)
 	}
 	return strings.TrimSpace(line), nil

@@ -13,6 +13,8 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/spf13/cobra"
 )
@@ -91,16 +93,10 @@ func (r *remoteFlags) token() (string, error) {
 		return findToken([]byte(text), "KEYFERRY_TOKEN")
 	}
 
-	f, err := os.Open(file)
+	content, err := files.Read(file, 64<<10, "an API token")
 	if err != nil && strings.Contains(file, authn.TokenPrefix) {
 		return "", errors.New("the file of the API token does not exist: give the name of a file, not the API token itself")
 	} else if err != nil {
-		return "", fmt.Errorf("the file of the API token: %w", err)
-	}
-	defer f.Close()
-
-	content, err := io.ReadAll(io.LimitReader(f, 64<<10))
-	if err != nil {
 		return "", fmt.Errorf("the file of the API token: %w", err)
 	}
 	return findToken(content, file)
@@ -109,9 +105,9 @@ func (r *remoteFlags) token() (string, error) {
 var tokenPattern = regexp.MustCompile(`\bkf[a-z]_[0-9A-Za-z_-]+`)
 
 // findToken returns the one token in a text, such as a line of a shell script or the JSON of
-// "keyferry api-tokens create". A token is ASCII, so removing zero bytes converts it from UTF-16.
+// "keyferry api-tokens create".
 func findToken(text []byte, source string) (string, error) {
-	tokens := slices.Compact(tokenPattern.FindAllString(strings.ReplaceAll(string(text), "\x00", ""), -1))
+	tokens := slices.Compact(tokenPattern.FindAllString(string(secrets.Decode(text)), -1))
 	switch len(tokens) {
 	case 0:
 		return "", fmt.Errorf("%s contains no API token: one starts with %s", source, authn.TokenPrefix)

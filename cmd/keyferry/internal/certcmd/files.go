@@ -3,11 +3,10 @@ package certcmd
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/spf13/cobra"
 )
 
@@ -23,10 +22,10 @@ func savePublic(a *base.App, file string, content []byte) error {
 		_, err := a.Stdout.Write(content)
 		return err
 	}
-	if err := a.WriteWhole(file, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	}, func(f *os.File) error { return f.Chmod(0o644) }); err != nil {
+
+	out := a.Output(file)
+	out.Mode = 0o644
+	if err := files.SaveBytes(out, content); err != nil {
 		return err
 	}
 	a.Result = base.SavedFile{File: file}
@@ -40,20 +39,7 @@ func readCertificateFile(path string) ([]byte, error) {
 
 // readPublicFile reads a file of a kind that has no private key, or standard input.
 func readPublicFile(path, kind string, most int) ([]byte, error) {
-	in := io.Reader(os.Stdin)
-	if path != "-" {
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		in = f
-	}
-
-	b, err := io.ReadAll(io.LimitReader(in, int64(most)+1))
-	if err == nil && len(b) > most {
-		err = fmt.Errorf("%s is too large for %s: the limit is %d KiB", path, kind, most>>10)
-	}
+	b, err := files.Read(path, most, kind)
 	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // a private key must not reach the daemon
 		err = fmt.Errorf("%s contains a private key: use a copy without it, or \"keyferry keys import\" to import the key", path)
 	}

@@ -1,6 +1,9 @@
 package daemoncmd
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"os/signal"
 	"syscall"
@@ -21,13 +24,20 @@ func ServeCommand(a *base.App) *cobra.Command {
 
 A new node waits until it belongs to a cluster. To set it up in a browser, get a setup code
 with "keyferry setup-code". Or run "keyferry init" on the first node, and "keyferry join" on all
-others.`,
+others.
+
+It refuses to run as root if the data directory belongs to another user.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			unsetTokenEnv()
-			return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: a.Version, Log: a.Err, AdjustNode: a.AdjustNode})
+
+			err := daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: a.Version, Log: a.Err, AdjustNode: a.AdjustNode})
+			if errors.Is(err, fs.ErrPermission) {
+				return fmt.Errorf(`%w. As root, "keyferry serve --check" shows how to correct the permissions`, err)
+			}
+			return err
 		},
 	}
 

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/support"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )
@@ -62,17 +63,18 @@ keys and people, so read it before you send it. Nothing is sent anywhere.`,
 func writeBundle(ctx context.Context, a *base.App, o bundleOptions) error {
 	b := &support.Bundle{Time: time.Now(), Filter: &support.Filter{ModuleOutput: o.moduleOutput}}
 	path := cmp.Or(o.file, "keyferry-support-"+support.Stamp(b.Time)+".tar.gz")
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
+	out := a.Output(path)
+	out.MustBeNew = true
+	err := files.Save(out, func(f *os.File) error {
+		collectBundle(ctx, b, o, a.Version)
+		return cmp.Or(ctx.Err(), b.Write(f))
+	})
+	switch {
+	case errors.Is(err, fs.ErrExist):
 		return fmt.Errorf("%s exists already: name another file with --file", path)
-	}
-	if err != nil {
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: name another file with --file", err)
-	}
-
-	collectBundle(ctx, b, o, a.Version)
-	if err := errors.Join(ctx.Err(), b.Write(f), f.Close()); err != nil {
-		os.Remove(path)
+	case err != nil:
 		return err
 	}
 

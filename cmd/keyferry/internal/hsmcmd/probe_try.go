@@ -72,6 +72,10 @@ func (f tryFlags) secondConfig(first hsm.Config) (cfg hsm.Config, same bool, err
 
 // startToken finds the token with a label or serial number, and then restarts its module for the rehearsal, which needs the serial number.
 func startToken(ctx context.Context, cfg hsm.Config, name string) (t *hsm.Token, stop func(), err error) {
+	if err := base.RefuseRoot(cfg); err != nil {
+		return nil, nil, err
+	}
+
 	m := hsm.Start(cfg)
 	t, err = tokenNamed(ctx, m, name)
 	m.Close()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/spf13/cobra"
 )
@@ -21,7 +21,7 @@ func syncImport(a *base.App) *cobra.Command {
 overwritten, so you can repeat an import.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			f, err := os.Open(args[0])
+			f, err := files.Open(args[0])
 			if err != nil {
 				return err
 			}

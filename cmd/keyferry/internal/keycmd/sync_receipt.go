@@ -1,10 +1,9 @@
 package keycmd
 
 import (
-	"os"
-
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )
@@ -55,7 +54,7 @@ receipt belongs to a package of this cluster. Then all nodes know the result, an
 it. Importing a receipt again changes nothing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			f, err := os.Open(args[0])
+			f, err := files.Open(args[0])
 			if err != nil {
 				return err
 			}

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
@@ -50,7 +50,7 @@ signature is not checked.`,
 
 func inspect(ctx context.Context, a *base.App, path string, offline bool) (keysync.Inspection, error) {
 	var i keysync.Inspection
-	f, err := os.Open(path)
+	f, _, err := files.OpenSeekable(path)
 	if err != nil {
 		return i, err
 	}

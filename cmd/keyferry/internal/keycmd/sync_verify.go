@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/spf13/cobra"
@@ -56,7 +56,7 @@ report keys that have failed: the output lists them.`,
 }
 
 func verifyFile(ctx context.Context, a *base.App, path, owner, pic string) (*keysync.FileVerdict, error) {
-	f, err := os.Open(path)
+	f, err := files.Open(path)
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ the code safe: nobody can reset it, and without it the owner key and the identit
 					return err
 				}
 			}
-			code, err := a.NewSecret("New authentication code of the admin token")
+			code, err := a.NewCode("New authentication code of the admin token")
 			if err != nil {
 				return err
 			}

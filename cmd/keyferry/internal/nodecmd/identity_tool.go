@@ -76,7 +76,11 @@ func openIdent(ctx context.Context, a *base.App, f *identFlags, need int) (*iden
 		}
 	}
 	if f.module != "" && need&noDevices == 0 {
-		t.module = hsm.Start(hsm.Config{Name: "of this machine", Path: f.module, InitArgs: f.initArgs})
+		cfg := hsm.Config{Name: "of this machine", Path: f.module, InitArgs: f.initArgs}
+		if err := base.RefuseRoot(cfg); err != nil {
+			return nil, err
+		}
+		t.module = hsm.Start(cfg)
 		if t.devices, err = identity.Devices(ctx, t.module, f.label); err != nil {
 			t.close()
 			return nil, err

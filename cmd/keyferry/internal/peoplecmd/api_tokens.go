@@ -2,13 +2,13 @@ package peoplecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/spf13/cobra"
 )
@@ -103,25 +103,32 @@ func createToken(ctx context.Context, a *base.App, q api.CreateTokenRequest, pat
 		})
 	}
 
-	if path == "" || path == "-" {
+	if path == "" || files.IsStdout(path) {
 		err = create()
 		return made, err
 	}
 
-	// The file is created first, so that there is no token whose secret has nowhere to go.
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	// Save checks the file first, so that there is no token whose secret has nowhere to go.
+	out := a.Output(path)
+	out.MustBeNew = true
+	asked := false
+	err = files.Save(out, func(f *os.File) error {
+		asked = true
+		if err := create(); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintln(f, made.Secret)
+		return err
+	})
+	switch {
+	case err != nil && !asked:
 		return made, fmt.Errorf("no API token was created: %w", err)
-	}
-	if err := create(); err != nil {
-		return made, errors.Join(err, file.Close(), os.Remove(path))
+	case err != nil && made.Secret != "":
+		return made, fmt.Errorf("the secret was not saved: %w. Remove the API token %s and create another", err, made.ID)
+	case err != nil:
+		return made, err
 	}
 
-	_, err = fmt.Fprintln(file, made.Secret)
-	if err := errors.Join(err, file.Close()); err != nil {
-		os.Remove(path)
-		return made, fmt.Errorf("the secret was not saved: %w. Remove the API token %s and create another", err, made.ID)
-	}
 	made.Secret = ""
 	return made, nil
 }

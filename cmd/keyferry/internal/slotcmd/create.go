@@ -305,7 +305,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
 		}
 
-		code, err := a.NewSecret("Authentication code of slot " + n.Label)
+		code, err := a.NewCode("Authentication code of slot " + n.Label)
 		if err != nil {
 			return err
 		}

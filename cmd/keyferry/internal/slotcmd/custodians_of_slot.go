@@ -90,7 +90,7 @@ Name more holders than --threshold: if all are needed, one lost passphrase or ca
 func leaveShared(ctx context.Context, a *base.App, label, mode string) (err error) {
 	q := api.LeaveCustodyRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
 	if mode == fsm.Manual {
-		if q.New, err = a.NewSecret("New authentication code"); err != nil {
+		if q.New, err = a.NewCode("New authentication code"); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,5 @@
-package people
+// Package weak recognizes passwords and PINs that are among the first guesses of an attacker.
+package weak
 
 import (
 	"compress/gzip"
@@ -28,8 +29,11 @@ func commonWords() string {
 	return words.String()
 }
 
-// weakness completes a sentence about a password that is among the first guesses of an attacker. It returns "" for others.
-func weakness(password string) string {
+// minUnit is how many characters a text needs, so that repeating it is no weakness.
+const minUnit = 12
+
+// Reason completes the sentence "It is easy to guess, because it ...". It returns "" for a password that is not.
+func Reason(password string) string {
 	lower := strings.ToLower(password)
 	common := commonWords() + "keyferry\n"
 	isCommon := func(word string) bool {
@@ -39,7 +43,7 @@ func weakness(password string) string {
 	for _, core := range cores(lower) {
 		unit := repeatedUnit(core)
 		switch {
-		case len(unit) < len(core) && len([]rune(unit)) < MinPassword && len(core) > len(lower)/2:
+		case len(unit) < len(core) && len([]rune(unit)) < minUnit && len(core) > len(lower)/2:
 			return "only repeats a few characters"
 		case isCommon(unit) || isCommon(lookalikes.Replace(unit)):
 			return "is a common password, word or name, or one with a few characters added"
@@ -57,7 +61,7 @@ const maxDecoration = 6
 // cores returns a password, and what is left of it without spaces or without a few digits and symbols at its ends.
 func cores(password string) []string {
 	list := []string{password, strings.Join(strings.Fields(password), "")}
-	decoration := func(r rune) bool { return !unicode.IsLetter(r) }
+	decoration := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsMark(r) }
 	for _, whole := range slices.Clone(list) {
 		for _, core := range []string{strings.TrimRightFunc(whole, decoration), strings.TrimFunc(whole, decoration)} {
 			if added := strings.Replace(whole, core, "", 1); core != "" && (len(added) <= maxDecoration || isSequence(strings.TrimFunc(added, unicode.IsPunct))) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
@@ -76,11 +77,30 @@ func TestCodeAtTerminal(t *testing.T) {
 			// The shell gets only what is typed next, and nothing else was shown.
 			must(keyboard.WriteString("next\r"))
 			for _, f := range []*os.File{tty, keyboard} {
-				b := make([]byte, maxSecret)
+				b := make([]byte, 4096)
 				if text := string(b[:must(f.Read(b))]); !strings.HasPrefix("next\r\n", strings.TrimSpace(text)) {
 					t.Errorf("%s has %q", f.Name(), text)
 				}
 			}
 		})
+	}
+}
+
+func TestCodeInPipe(t *testing.T) {
+	want := p11client.EnrollmentCode{Address: "node1.invalid:443"}
+	code := want.Text()
+	for text, rest := range map[string]string{
+		"\ufeff" + code + "\r\n":                                            "next\n",
+		"Hello,\n" + code[:72] + "\n" + code[72:] + "\n":                    code,
+		"\xff\xfe" + strings.Join(strings.Split(code, ""), "\x00") + "\x00": "",
+	} {
+		in := strings.NewReader(text + rest)
+		if got, err := pipedCode(secrets.NewReader(in)); got != want || in.Len() != len(rest) {
+			t.Errorf("%q: %v, and %d bytes are left", text, err, in.Len())
+		}
+	}
+
+	if _, err := pipedCode(secrets.NewReader(strings.NewReader(code[:72] + "\n" + code))); err == nil {
+		t.Error("the next code was taken for a damaged one")
 	}
 }

@@ -1,0 +1,62 @@
+package base
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/spf13/cobra"
+)
+
+func TestNewCodeWarnsOfWeakOne(t *testing.T) {
+	for code, weak := range map[string]bool{"12345678": true, "Password1": true, "plum river 4711": false, "": false} {
+		var out bytes.Buffer
+		got, err := New(strings.NewReader("\ufeff"+code+"\r\n"), io.Discard, &out, "test").NewCode("Code")
+		if string(got) != code || err != nil || strings.Contains(out.String(), "easy to guess") != weak {
+			t.Errorf("%q gives %q, %v, and the text %q", code, got, err, &out)
+		}
+	}
+}
+
+func TestWrongCodeExplainsMark(t *testing.T) {
+	for input, explained := range map[string]bool{"\ufeffcode\n": true, "code\n": false} {
+		a := New(strings.NewReader(input), io.Discard, io.Discard, "test")
+		err := a.WithInput(func(*cobra.Command, []string) error {
+			if _, err := a.ReadSecret("Code"); err != nil {
+				return err
+			}
+			return &api.Error{Code: api.Refused, Reason: acts.WrongCode}
+		})(new(cobra.Command), nil)
+		if api.CodeOf(err) != api.Refused || strings.Contains(err.Error(), "byte order mark") != explained {
+			t.Errorf("%q: %v", input, err)
+		}
+	}
+}
+
+func TestNamesStdin(t *testing.T) {
+	for line, want := range map[string]bool{"-": true, "/dev/stdin": true, "b.tar --owner -": true, "b.tar": false, "b.tar --file -": false} {
+		c := &cobra.Command{Use: "drill FILE"}
+		c.Flags().StringArray("owner", nil, "`file` to read")
+		c.Flags().String("file", "", "`file` to write")
+		if err := c.ParseFlags(strings.Fields(line)); err != nil || namesStdin(c, c.Flags().Args()) != want {
+			t.Errorf("%s: want %t: %v", line, want, err)
+		}
+	}
+}
+
+func TestFileOnStandardOutput(t *testing.T) {
+	var out, text bytes.Buffer
+	a := New(nil, &out, &text, "test")
+	err := a.WriteWhole("/dev/stdout", func(w io.Writer) error {
+		fmt.Fprint(a.Out, "saved")
+		_, err := io.WriteString(w, "content")
+		return err
+	}, nil)
+	if err != nil || out.String() != "content" || text.String() != "saved" {
+		t.Errorf("output %q, text %q: %v", &out, &text, err)
+	}
+}
