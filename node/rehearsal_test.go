@@ -95,7 +95,7 @@ func beginRehearsal(t *testing.T, n *Node, file []byte, code string) *Member {
 	t.Helper()
 	ctx := t.Context()
 	flow := n.RestoreFlow()
-	need(flow.Add(bytes.NewReader(file)))(t)
+	need(flow.Add(console, "", bytes.NewReader(file)))(t)
 	checkRehearsalError(t, flow.Unlock(console, []byte(code)), "")
 	if obstacle := need(flow.View(ctx, console))(t).Plan.Cluster.Obstacle; !strings.Contains(obstacle, "--rehearsal") {
 		t.Errorf("a real restore beside the cluster: %q", obstacle)

@@ -46,8 +46,8 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	}
 
 	give := func(n *Node) restoreflow.View {
-		need(n.RestoreFlow().Add(bytes.NewReader(own)))(t)
-		need(n.RestoreFlow().Add(bytes.NewReader(later)))(t)
+		need(n.RestoreFlow().Add(console, "", bytes.NewReader(own)))(t)
+		need(n.RestoreFlow().Add(console, "", bytes.NewReader(later)))(t)
 		must(n.RestoreFlow().Unlock(console, []byte(code)))
 		return need(n.RestoreFlow().View(ctx, console))(t)
 	}
@@ -79,6 +79,12 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	second := machine(members[1])
 	invitation := need(m.Invite(ctx, console, "node2", time.Hour))(t)
 	need(second.Join(ctx, invitation.Address, invitation.Fingerprint, invitation.Code))(t)
+
+	// A token that comes back with its mode and code changes neither, so this policy does not stop it.
+	olga := m.State().Accounts["olga"]
+	need(m.Cluster.Apply(ctx, &fsm.PutAccount{Name: olga.Name, FullName: olga.FullName, Roles: olga.Roles}, console))(t)
+	need(m.Cluster.Apply(ctx, &fsm.SetPolicy{Act: "slot.change-code", Needs: 1, Role: fsm.SecurityOfficer}, console))(t)
+	nodetest.CatchUp(t, m, need(second.Member())(t))
 	give(second)
 	finish(second)
 	nodetest.Eventually(t, "the key that no backup has is back", func() bool { return len(m.State().Keys["late"]["node2"].Keys) == 2 })

@@ -140,11 +140,11 @@ func TestSpareCardAfterTheLossOfAll(t *testing.T) {
 	} {
 		forged := need(spares.Parse(file))(t)
 		forge(&forged.Shares[0])
-		need(flow.Add(bytes.NewReader(need(forged.Encode())(t))))(t)
+		need(flow.Add(console, "", bytes.NewReader(need(forged.Encode())(t))))(t)
 	}
 
-	need(flow.Add(bytes.NewReader(older)))(t)
-	need(flow.Add(bytes.NewReader(file)))(t)
+	need(flow.Add(console, "", bytes.NewReader(older)))(t)
+	need(flow.Add(console, "", bytes.NewReader(file)))(t)
 	if err := flow.Unlock(console, []byte(code)); err != nil {
 		t.Fatal(err)
 	}

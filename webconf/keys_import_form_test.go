@@ -86,6 +86,13 @@ func TestImportKeyForm(t *testing.T) {
 
 	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
+	interrupted, certificate := wrappedKeyForm(t, a, "CA", "interrupted", time.Now())
+	b.post(path, append(interrupted, "use", fsm.UseCA)...).wants(t, http.StatusSeeOther)
+	b.follow(b.post(path, append(interrupted, "certificates", certificate, "escrow", "yes")...)).wants(t, http.StatusOK, "Its certificate was imported.")
+	if len(a.State().Escrow.Keys) != 1 {
+		t.Error("completing an import has not put the key into escrow")
+	}
+
 	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
 	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
 	approved := append(withCertificate("approved", time.Now(), ""), "escrow", "yes")

@@ -80,7 +80,7 @@ func TestOverview(t *testing.T) {
 			k := v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			v.Waiting = []keysync.Waiting{{Slot: k.Slot, Releases: []keysync.WaitingKey{{Key: k.Key, Nodes: []string{"node2"}}}}}
-		}, "bad: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok bad ok", "ok warn ok",
+		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok warn ok", "ok warn ok",
 			[]string{"keys_await_release > keys_missing"}},
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}

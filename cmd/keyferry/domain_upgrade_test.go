@@ -118,6 +118,36 @@ func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
 	n.backsUpNewKey("root", code)
 }
 
+// The self-test needs a token, so the first slot of a module is removed again if it cannot have its domain.
+func TestFirstSlotOfAModuleDoesNotStayWithoutItsDomain(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	otherDir := t.TempDir()
+	other := hsmtest.SoftHSM(t, otherDir)
+	other.Env["CONCATENATING_MODULE"] = other.Path
+	other.Path = filepath.Join(otherDir, ownSoftHSM)
+	installConcatenating(t, other.Path)
+	if err := os.WriteFile(other.Env["SOFTHSM2_CONF"], []byte("directories.tokendir = "+otherDir+"/tokens\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, dir), func(f *config.File, _ int) {
+		f.Modules = append(f.Modules, config.Module{Name: "other", Path: other.Path, Env: other.Env})
+	})
+	n.start()
+	n.must("", "init", "--name", "pki")
+	n.recoveryCode()
+
+	_, err := n.keyferry("", "slots", "create", "ca", "--domain", "--module", "other")
+	if err == nil || !strings.Contains(err.Error(), "was not created") || !lineToAdd.MatchString(err.Error()) {
+		t.Fatalf("the refusal: %v", err)
+	}
+	if out := n.must("", "slots", "list", "-o", "json"); strings.Contains(out, `"ca"`) {
+		t.Errorf("the slot exists: %s", out)
+	}
+	n.must("", "slots", "create", "ca", "--module", "other")
+}
+
 // installConcatenating replaces a library with the stand-in.
 func installConcatenating(t *testing.T, library string) {
 	t.Helper()

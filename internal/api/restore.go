@@ -128,7 +128,13 @@ type RestoreClusterRequest struct {
 var AddRestoreFile = declare[restoreflow.File](Spec{
 	Name: "AddRestoreFile", Summary: "Add a backup to the restore of a cluster",
 	Method: post, Path: "/restore/files", May: fsm.MayCreateCluster, Always: true, MaxBody: MaxBackup,
-}, UploadBackupRequest{})
+}, AddRestoreFileRequest{})
+
+// AddRestoreFileRequest is the request of AddRestoreFile.
+type AddRestoreFileRequest struct {
+	Name string    `query:"name" json:"-"`                    // The name or path of the file, which the plan then shows.
+	File io.Reader `body:"application/octet-stream" json:"-"` // The backup.
+}
 
 // DiscardRestoreFiles removes those backups from a node that has not restored the cluster yet.
 var DiscardRestoreFiles = declare[None](Spec{

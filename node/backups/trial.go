@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,21 @@ type Trial struct {
 	Good    bool        `json:"good"` // every step has passed
 	Steps   []TrialStep `json:"steps"`
 	Left    string      `json:"left,omitempty"` // the test file, if it could not be removed
+
+	Local bool `json:"local,omitempty"` // it works, but is on the machine of the node, so its backups are lost with that
+}
+
+// Caveat says what a destination that has passed the test does not protect against, or returns "".
+func (t Trial) Caveat() string {
+	if !t.Local {
+		return ""
+	}
+
+	text := "The destination " + t.Target + " is on the machine of the node, so its backups count as local, and are lost with it."
+	if t.Target == builtIn {
+		return text
+	}
+	return text + " Use a mounted share or another server. If it only looks local, set other_machine in a [[backup]] section for it."
 }
 
 // A TrialStep is one step in the test of a destination. If it has neither passed nor an error, it was skipped because an
@@ -79,6 +95,7 @@ func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Tri
 		for i, t := range targets {
 			all.Go(func() {
 				if trials[i] = testDestination(ctx, t.Name, t.Place, b.h.Name()); trials[i].Good {
+					trials[i].Local = b.isLocal(ctx, t)
 					b.retryFailed(t)
 				}
 			})
@@ -91,6 +108,18 @@ func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Tri
 		return trials, nil
 	}
 	return nil, err
+}
+
+// isLocal reports whether a target is not known to be on another machine.
+func (b *Backups) isLocal(ctx context.Context, t *target) bool {
+	offsite := make(chan bool, 1)
+	go func() { offsite <- t.offsite(ctx, b.deps.Dir, net.DefaultResolver.LookupIP) }() // a network disk may never answer
+	select {
+	case is := <-offsite:
+		return !is
+	case <-ctx.Done():
+		return true
+	}
 }
 
 // retryFailed repeats a failed backup or listing at once, because its cause may have been removed on the server.

@@ -6,6 +6,7 @@ package slots
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -47,6 +48,36 @@ func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.M
 	}
 
 	return nil
+}
+
+// outsideDomain is the error of a new token that is in its slot, but has not entered the key domain.
+type outsideDomain struct{ cause error }
+
+func (e outsideDomain) Unwrap() error { return e.cause }
+
+func (e outsideDomain) Error() string {
+	return fmt.Sprintf("the slot was created, but its token is not in a key domain: %v. "+
+		`Create no keys there until "keyferry domains create" or "keyferry domains join" has succeeded`, e.cause)
+}
+
+// undoWithoutDomain removes a new slot from this node if its module cannot keep a key domain. The test for that needs an open token, so
+// planDomain cannot refuse the first one of a module. In all other cases, it returns failure.
+func (s *Slots) undoWithoutDomain(ctx context.Context, actor fsm.Actor, mod *hsm.Module, label string, failure error) error {
+	if s.around.NoDomain == nil || s.h.State().Labeled(label).Domain.ID != "" {
+		return failure
+	}
+
+	obstacle := s.around.NoDomain(ctx, mod)
+	if obstacle == "" {
+		return failure
+	}
+
+	left, err := s.Remove(ctx, actor, label, false)
+	if err != nil {
+		return fmt.Errorf("%w. The module cannot keep a domain: %s. Removing the slot again has failed: %v", failure, obstacle, err)
+	}
+	return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. Choose another module, or no key domain. "+
+		"The test needed the token %s, which stays in the HSM without keys", label, obstacle, left.Serial)
 }
 
 // newOfficer returns the SO PIN for a new token. If the token is for a key domain, it also puts the encrypted PIN into rec.

@@ -164,7 +164,12 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	case n.Serial != "":
 		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.adopt(ctx, mod, rec, n) })
 	}
-	return s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code, create.Domain) })
+
+	err = s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code, create.Domain) })
+	if _, outside := errors.AsType[outsideDomain](err); outside {
+		return s.undoWithoutDomain(ctx, actor, mod, n.Label, err)
+	}
+	return err
 }
 
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
@@ -198,7 +203,7 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	if err := s.checkSync(n, r.Sync); err != nil {
 		return err
 	}
-	if err := s.checkCustody(ctx, n, back || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
+	if err := s.checkCustody(ctx, n, back || n.reclaimed || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
 		return err
 	}
 	if n.Serial == "" || n.Mode != fsm.Generated {

@@ -439,8 +439,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	if err := s.around.Domains.Enter(ctx, rec.By, rec.Slot, officer); err != nil {
-		return fmt.Errorf("the slot was created, but its token is not in a key domain: %w. "+
-			`Create no keys there until "keyferry domains create" or "keyferry domains join" has succeeded`, err)
+		return outsideDomain{err}
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (c *comparison) describeDestruction(cmd *fsm.DestroyKey) {
 	way := catalog.FallbackOf(c.Before, cmd.Slot, cmd.Key)
 	switch {
 	case way.Backup.File != "":
-		c.add(Keys, subject, "Afterwards it %s. Backups of a destroyed key may be deleted automatically.", way.Words())
+		c.add(Keys, subject, "Afterwards it %s. Its last backup stays for 14 more days.", way.Words())
 	case way.Escrow || way.Status == catalog.Unknown:
 		c.add(Keys, subject, "Afterwards it %s.", way.Words())
 	default:
@@ -79,7 +79,7 @@ func (c *comparison) describeGivingUp(cmd *fsm.ConfirmLoss) {
 	for _, fp := range cmd.Keys {
 		names[fp] = cmp.Or(all[fp], fp)
 	}
-	c.add(Final, "The keys are given up", "The alert ends for %s, whose last backups may be deleted from now on.", someKeys(names))
+	c.add(Final, "The keys are given up", "The alert ends for %s, whose last backups stay for 14 more days.", someKeys(names))
 }
 
 // describeEnrollment says what a new enrollment code does to a client.

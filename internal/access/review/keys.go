@@ -105,43 +105,6 @@ func (c *comparison) compareUnlisted(label string) {
 	}
 }
 
-// compareBackups lists the keys of a slot that new backups would lack, or for which the stored backups would no longer count.
-func (c *comparison) compareBackups(label string) {
-	if c.Before.Slots[label].Domain.ID != "" && c.Before.Slots[label].Domain.Opens(c.Before.Backup) {
-		if d := c.After.Slots[label].Domain; d.ID != "" && !d.Opens(c.After.Backup) {
-			c.add(Keys, "Key domain of slot "+label, "New backups lack its keys until you relock it. That needs the recovery code and any cards of today.")
-		}
-	}
-
-	was := backupFiles(c.Before, label)
-	is := backupFiles(c.After, label)
-	if _, stays := c.After.Slots[label]; !stays || len(is) >= len(was) {
-		return
-	}
-
-	lost := map[string]string{}
-	for node := range c.After.Keys[label] {
-		maps.Insert(lost, keysOn(c.After, label, node))
-	}
-
-	maps.DeleteFunc(lost, func(fp, _ string) bool { return !inAny(was, fp) || inAny(is, fp) })
-	if len(lost) > 0 {
-		c.add(Keys, "Backups of slot "+label, "The stored ones no longer count for %s. A new backup needs the slot to be active.", fleeting(someKeys(lost)))
-	}
-}
-
-func backupFiles(s *fsm.State, label string) (files []fsm.StoredBackup) {
-	for _, b := range s.CurrentBackups(label) {
-		files = append(files, b.Files...)
-	}
-	return files
-}
-
-func inAny(files []fsm.StoredBackup, fp string) bool {
-	id := fsm.MarkID(fp)
-	return slices.ContainsFunc(files, func(f fsm.StoredBackup) bool { _, has := id.Find(f.Keys); return has })
-}
-
 // listUncopied names the keys whose token closes before a second node has them.
 func (c *comparison) listUncopied() {
 	slot := c.Before.Slots[c.Slot]

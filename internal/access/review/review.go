@@ -104,6 +104,7 @@ func (c *comparison) run() Review {
 	}
 
 	c.compareHiddenSlots()
+	c.compareBackups()
 	c.compareOfficers()
 	c.listLastOfficers()
 	c.compareAPITokens()
@@ -132,7 +133,6 @@ func (c *comparison) compareSlot(label string) {
 	c.compareWithEscrow(label)
 	c.compareCopies(label)
 	c.compareUnlisted(label)
-	c.compareBackups(label)
 	c.compareSettings(label)
 	c.compareIsolation(label)
 	c.compareSync(label)
@@ -153,6 +153,7 @@ func (c *comparison) compareHiddenSlots() {
 	for _, label := range sorted(whole.Before.Slots) {
 		if _, visible := c.Before.Slots[label]; !visible {
 			whole.compareSlot(label)
+			whole.compareStoredBackups(label)
 		}
 	}
 

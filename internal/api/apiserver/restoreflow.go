@@ -9,8 +9,8 @@ import (
 
 func restoreFlowRoutes() []route {
 	return []route{
-		handle(api.AddRestoreFile, func(c *call, q api.UploadBackupRequest) (restoreflow.File, error) {
-			f, err := c.cfg.Node.RestoreFlow().Add(q.File)
+		handle(api.AddRestoreFile, func(c *call, q api.AddRestoreFileRequest) (restoreflow.File, error) {
+			f, err := c.cfg.Node.RestoreFlow().Add(c.actor, q.Name, q.File)
 			return f, httperr.Expose(err)
 		}),
 		handle(api.DiscardRestoreFiles, func(c *call, q api.None) (api.None, error) { return q, c.cfg.Node.RestoreFlow().Discard() }),
@@ -25,7 +25,7 @@ func restoreFlowRoutes() []route {
 			return c.restoreProgress(c.cfg.Node.RestoreFlow().Continue(c.actor, q))
 		}),
 		handle(api.StopRestore, func(c *call, q api.None) (api.None, error) {
-			c.cfg.Node.RestoreFlow().StopEverywhere(c.ctx)
+			c.cfg.Node.RestoreFlow().StopEverywhere(c.ctx, c.actor)
 			return q, nil
 		}),
 	}

@@ -17,9 +17,7 @@ import (
 // of the settings that control access to keys; and Codes, of the authentication codes of its node.
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
-func Opens(s *fsm.State) string {
-	return fsm.BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock())
-}
+func Opens(s *fsm.State) string { return s.Backup.Opens() }
 
 // OpensOf is Opens for one backup. It is empty if nothing opens it, because the recovery code had not confirmed its owner.
 func OpensOf(m backup.Manifest) string {

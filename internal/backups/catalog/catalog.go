@@ -102,11 +102,8 @@ func (r Record) FailedAfter(drills []fsm.Drill) bool {
 // usable reports whether the backup exists, and opens with the current recovery code and backup key.
 func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
 
-// counts reports whether the backup is usable with any of the digests in opens, which come from openable.
-func (r Record) counts(opens []string) bool { return slices.ContainsFunc(opens, r.usable) }
-
-// openable returns Opens, and the same for the earlier backups that the current recovery code and cards open.
-func openable(s *fsm.State) []string { return append(s.Backup.StillOpen(), Opens(s)) }
+// counts reports whether the backup is usable with a recovery code and cards that are in use.
+func (r Record) counts(needs fsm.BackupNeeds) bool { return r.usable(r.Opens) && needs.InUse(r.Opens) }
 
 // A Catalog holds the records of a node, the newest first.
 type Catalog []Record
@@ -167,7 +164,7 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 	}
 
 	// marks collects the keys to report, by the position of their record in c. room is how many more fit into the report.
-	opens := openable(s)
+	needs := s.BackupNeeds(slot)
 	room := fsm.MaxKeyMarks
 	marks := map[int][]keyMark{}
 
@@ -188,7 +185,7 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 
 		for i, r := range c {
 			// Skip a record if nothing is left to find, if it cannot be restored, or if the report has no room for another file.
-			if len(open)+len(verified) == 0 || !r.counts(opens) || (marks[i] == nil && len(marks) == fsm.MaxStoredFiles) {
+			if len(open)+len(verified) == 0 || !r.counts(needs) || (marks[i] == nil && len(marks) == fsm.MaxStoredFiles) {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
@@ -202,11 +199,9 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 	}
 
 	for _, i := range slices.Sorted(maps.Keys(marks)) {
-		r := c[i]
-		files = append(files, fsm.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
-			Local: r.Local, Opens: r.Opens, Keys: sortedKeys(marks[i]), Under: r.Under[slot]})
+		files = append(files, c[i].stored(slot, marks[i]))
 	}
-	return files
+	return c.withRetired(s, slot, files)
 }
 
 // FilesInUse returns the names of the files that the coverage depends on.

@@ -111,9 +111,8 @@ func cardObstacle(c fsm.BackupCards) string {
 
 // domainObstacles names the slots whose keys are in a backup that counts, while the cards in use do not open their domain.
 func domainObstacles(s *fsm.State, keys []Key) (list []string) {
-	for label, slot := range sortedEntries(s.Slots) {
-		if d := slot.Domain; d.ID != "" && !d.Opens(s.Backup) && !slices.Contains(openable(s), fsm.BackupOpens(d.Sealed.Code, d.Sealed.Lock)) &&
-			slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
+	for label := range sortedEntries(s.Slots) {
+		if !s.BackupNeeds(label).ReachesDomain() && slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
 			list = append(list, "the key domain of slot "+label+" needs cards that were replaced, until it is relocked")
 		}
 	}
@@ -134,6 +133,11 @@ func Latest(s *fsm.State, k Key, from string) fsm.LatestCopy {
 
 	if k.Restorable() {
 		l.Backup = k.Backup.ID
+	}
+
+	if p := coverage.ProtectionOf(s, k.Slot, k.Fingerprint); p != nil && p.Protected {
+		l.ProtectedSince = p.Since
+		l.Born = p.Born
 	}
 
 	for node, inv := range sortedEntries(s.Keys[k.Slot]) {
@@ -170,7 +174,7 @@ func SourceOf(s *fsm.State, slot, fingerprint, node string) (k Key, readable boo
 	}
 
 	all := newEvaluator(s, slot)
-	all.unproved = false // a restore asks for the code and the cards
+	all.needs.Unproved = false // a restore asks for the code and the cards
 	if k = all.key(fingerprint); k.DrillFailed && k.Backup.File == "" {
 		all.lastResort = true
 		k = all.key(fingerprint)

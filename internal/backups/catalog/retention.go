@@ -74,11 +74,11 @@ func (c Catalog) needed(s *fsm.State) []bool {
 	}
 
 	needed := make([]bool, len(c))
-	opens := openable(s)
+	needs := s.BackupNeeds("")
 	for _, counts := range []func(Record) bool{
 		func(r Record) bool { return r.Opens != "" && !r.Absent },
 		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
-		func(r Record) bool { return r.counts(opens) },
+		func(r Record) bool { return r.counts(needs) },
 	} {
 		type wrapped struct {
 			markedKey

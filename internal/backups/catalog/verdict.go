@@ -220,13 +220,11 @@ func OfKey(s *fsm.State, slot, fingerprint string) Key {
 type evaluator struct {
 	s          *fsm.State
 	slot       string
-	known      bool             // all nodes report what their backups contain
-	possible   bool             // see Possible
-	noCards    bool             // too few smart cards are left to open backups
-	unproved   bool             // the recovery code or the cards are in doubt; see the cause Unproved
+	known      bool // all nodes report what their backups contain
+	possible   bool // see Possible
+	needs      fsm.BackupNeeds
 	lastResort bool             // backups count despite failed drills
 	holders    []string         // the nodes that have reported keys of the slot, in order
-	earlier    []string         // see fsm.Backup.StillOpen
 	files      []reportedBackup // that open with the current secrets, the newest first
 	unchecked  []reportedBackup // likewise, of removed nodes
 }
@@ -238,9 +236,7 @@ type reportedBackup struct {
 
 func newEvaluator(s *fsm.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
-	j.noCards = s.Backup.Cards.Lacking() > 0
-	j.unproved = s.Backup.Unproved()
-	j.earlier = s.Backup.StillOpen()
+	j.needs = s.BackupNeeds(slot)
 	j.files = newestFirst(s.CurrentBackups(slot))
 	j.unchecked = newestFirst(s.RemovedBackups(slot))
 	return j
@@ -306,7 +302,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
 			k.Status = status
 			k.Backup = f.file()
-			k.Earlier = slices.Contains(j.earlier, f.Opens)
+			k.Earlier = slices.Contains(j.needs.Earlier, f.Opens)
 			k.WrappingKey = ""
 			if f.Under != "" {
 				k.WrappingKey = j.s.Labeled(j.slot).WrappingKey().Name
@@ -330,7 +326,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 	a, accepted := j.s.Acceptance(j.slot, fp)
 	k.AcceptanceEnded = accepted && !a.Covers(k.BackupState())
 	switch {
-	case j.unproved && k.Restorable():
+	case j.needs.Unproved && k.Restorable():
 		k.Status = Missing
 		k.Cause = Unproved
 	case accepted && !k.AcceptanceEnded && k.Wanting():
@@ -365,7 +361,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			if cause == Stays {
 				cause = Refused
 			}
-		case j.noCards:
+		case j.needs.LacksCards:
 			return NoCards, time.Time{}
 		case h.Protected && j.possible && !j.s.Slots[j.slot].Domain.Opens(j.s.Backup):
 			return NoDomain, time.Time{}

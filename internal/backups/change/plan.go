@@ -18,7 +18,7 @@ type Plan struct {
 	Left     []Task   `json:"left,omitempty"`
 	Finished bool     `json:"finished"`          // there was a change, and no step of it is left
 	Retired  []string `json:"retired,omitempty"` // the recovery codes and cards that open no new backups
-	Destroy  bool     `json:"destroy"`           // there are such, and no key depends on them
+	Destroy  bool     `json:"destroy"`           // there are such, no key depends on them, and new backups are on another machine
 	Verdict  string   `json:"verdict"`           // what to do with them, in words
 	Another  []Task   `json:"another,omitempty"` // what another change would need
 
@@ -54,6 +54,9 @@ func Of(s *fsm.State, offline []string) Plan {
 		p.Verdict = "The change is not finished. Keep all recovery codes and cards that you still have."
 	case len(p.Retired) == 0:
 		p.Verdict = "The change is finished. The recovery code and all cards are still in use, so destroy none of them."
+	case slices.ContainsFunc(p.Left, func(t Task) bool { return t.Kind == Download }):
+		p.Verdict = "The nodes have finished the change, but their new backups would be lost with them. " +
+			"Keep what was replaced until a new backup has left the nodes, and for any keys below."
 	case len(p.Left) > 0:
 		p.Verdict = "The change is finished, but keep what was replaced for as long as you need the older backups of the keys below."
 	default:
@@ -65,9 +68,9 @@ func Of(s *fsm.State, offline []string) Plan {
 	return p
 }
 
-// Open reports whether a step is left.
+// Open reports whether a step is left whose end Keyferry can see.
 func (p Plan) Open() bool {
-	return slices.ContainsFunc(p.Left, func(t Task) bool { return t.Kind != Keep })
+	return slices.ContainsFunc(p.Left, func(t Task) bool { return t.Kind != Keep && t.Kind != Download })
 }
 
 // locked returns the slots whose domains must be relocked, including removed ones.

@@ -20,9 +20,13 @@ func TestWhenToDestroy(t *testing.T) {
 	}
 
 	for want, change := range map[string]func(*fsm.State){
-		"":        func(*fsm.State) {},
-		Drill:     func(s *fsm.State) { s.Backup.Drills[0].Opens = "old" },
-		BackUp:    func(s *fsm.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		"":     func(*fsm.State) {},
+		Drill:  func(s *fsm.State) { s.Backup.Drills[0].Opens = "old" },
+		BackUp: func(s *fsm.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		Download: func(s *fsm.State) {
+			s.Backup.Keys[node+" "+slot].Files[0].Local = true
+			s.Backup.Runs[node][0].Local = true
+		},
 		Keep:      func(s *fsm.State) { unsaved(s, "not-extractable") },
 		Checklist: func(s *fsm.State) { s.Backup.After = &fsm.Restored{Nodes: []string{"node9"}} },
 		Activate: func(s *fsm.State) {
@@ -51,5 +55,27 @@ func TestWhenToDestroy(t *testing.T) {
 		if strings.Join(kinds, " ") != want || p.Destroy != (want == "") {
 			t.Errorf("want %q, got %+v", want, p)
 		}
+	}
+}
+
+func TestNamesTheOlderBackupOfASealedKey(t *testing.T) {
+	slot := statetest.Slot(0)
+	node := statetest.Node(0)
+	s := statetest.New(1, 1, 1, time.Now())
+	for fp, h := range s.Keys[slot][node].Keys {
+		h.Obstacle = "not-extractable"
+		s.Keys[slot][node].Keys[fp] = h
+	}
+
+	old := s.Backup.Code.Digest()
+	want := "Keep the backup node1.tar (destination nas of node1), with " + codeWords(old)
+	if before := Of(s, nil).Another; len(before) != 1 || !strings.Contains(before[0].Text, want) {
+		t.Errorf("before the change: %+v", before)
+	}
+
+	s.Backup.Earlier = []fsm.EarlierKey{{Opens: catalog.Opens(s), Code: old}}
+	s.Backup.Code.Public = []byte{2}
+	if left := Of(s, nil).Left; left[0].Kind != Keep || !strings.Contains(left[0].Text, want) {
+		t.Errorf("after the change: %+v", left)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // A Task is a step of a change, or a reason to keep what was replaced.
 type Task struct {
-	Kind string `json:"kind"` // "relock", "start", "activate", "back-up", "checklist", "drill", "keep" or "hidden"
+	Kind string `json:"kind"` // "relock", "start", "activate", "back-up", "checklist", "drill", "download", "keep" or "hidden"
 	Slot string `json:"slot,omitempty"`
 	Text string `json:"text"`
 }
@@ -28,7 +28,8 @@ const (
 	BackUp    = "back-up"
 	Checklist = "checklist"
 	Drill     = "drill"
-	Keep      = "keep" // no step helps
+	Download  = "download" // Keyferry cannot see whether it was done
+	Keep      = "keep"     // no step helps
 	Hidden    = "hidden"
 )
 
@@ -62,6 +63,12 @@ func (s survey) tasks() (list []Task) {
 		}
 	}
 
+	// The backups on the nodes are lost with them. Without a destination elsewhere, the only others are downloads, which need the old secrets.
+	if !c.Remote && (s.ahead || len(retired(s.Backup)) > 0) {
+		list = append(list, Task{Kind: Download, Text: "No destination is on another machine. Add one, or replace your downloads: with all slots active, " +
+			`run "keyferry backup create --file FILE", drill that file, and take it away from the nodes.`})
+	}
+
 	if s.ahead {
 		return list
 	}
@@ -90,7 +97,7 @@ func (s survey) opens(d fsm.Domain) string {
 	return what
 }
 
-// suffices reports whether a new backup is as good as an older one can be.
+// suffices reports whether a new backup is as good as a stored one can be.
 func suffices(status catalog.Status, c catalog.Coverage) bool {
 	return status == catalog.Good || (status == catalog.Local && !c.Remote)
 }
@@ -125,9 +132,47 @@ func (s survey) keyTasks(label string, c catalog.Coverage) (list []Task) {
 		add(BackUp, "Slot %s waits for a new backup of the %s.")
 	}
 
-	add(Keep, "No new backup of slot %s can have the %s (non-extractable, deleted, or on a removed token). "+
-		"An older backup may be the last, and is useless without the recovery code and cards of its time.")
+	return append(list, s.keepTasks(label, keys[Keep])...)
+}
+
+// keepTasks names the keys that no new backup can have, with the older backups that have them.
+func (s survey) keepTasks(label string, keys []catalog.Key) (list []Task) {
+	if len(keys) == 0 {
+		return nil
+	}
+
+	var files []catalog.Retired
+	byFile := map[catalog.Retired][]catalog.Key{}
+	retiredOf := catalog.RetiredBackups(s.State, label)
+	for _, k := range keys {
+		f := retiredOf(k.Fingerprint)
+		if s.ahead && k.Backup.File != "" && !k.Earlier {
+			f = catalog.Retired{File: k.Backup, Code: s.Backup.Code.Digest()}
+		}
+		if byFile[f] == nil {
+			files = append(files, f)
+		}
+		byFile[f] = append(byFile[f], k)
+	}
+
+	for _, f := range files {
+		list = append(list, Task{Keep, label, fmt.Sprintf("No new backup of slot %s can have the %s (non-extractable, deleted, or on a removed token). %s",
+			label, catalog.Named(byFile[f]), keepWords(f))})
+	}
 	return list
+}
+
+// keepWords says what to keep for the keys of an older backup. f is zero if no node reports one.
+func keepWords(f catalog.Retired) string {
+	if f.File.File == "" {
+		return "An older backup or download may be the last, and is useless without the recovery code and cards of its time."
+	}
+
+	code := "the recovery code"
+	if f.Code != "" {
+		code = codeWords(f.Code)
+	}
+	return fmt.Sprintf("Keep the backup %s (destination %s of %s), with %s and any cards of its time.", f.File.File, f.Target, f.Node, code)
 }
 
 // absent returns the keys that have left a slot although no person has destroyed them. The coverage has those that have vanished.

@@ -61,9 +61,14 @@ func (i Item) Confirmable() bool {
 }
 
 func (f inputs) changes() (tasks []Task, summary string) {
+	rollback := f.s.Backup.Rollback
+	advice := "Restore the cluster from this backup, or restore its keys and repeat the other changes. "
+	if after := f.s.Backup.After; after != nil && after.Time.After(rollback.Time) {
+		advice = "The cluster was restored from the history that lacks its changes. Restore its keys, and repeat the other changes that you need. "
+	}
+
 	return []Task{
-		{Name: f.s.Backup.Rollback.Later.File, Need: Check, Text: "Restore the cluster from this backup, or restore its keys and repeat the other changes. " +
-			`If an HSM still has a newer slot, take that back with "keyferry slots restore-code".`},
+		{Name: rollback.Later.File, Need: Check, Text: advice + `If an HSM still has a newer slot, take that back with "keyferry slots restore-code".`},
 		{Name: "Access", Need: Check, Text: "Clients, API tokens and nodes that were removed since the snapshot work again. Remove them again."},
 		{Name: "CRLs", Need: Check, Text: "A CA key signs none until you import its last published CRL, or confirm that there is no later one."},
 	}, "A stored backup has changes that the cluster has lost."

@@ -32,13 +32,15 @@ type fileSet struct {
 	dataDir string
 
 	mu    sync.Mutex
-	known map[string]*file // by path
+	known map[string]*file  // by path
+	given map[string]string // by path: the names under which people gave them, since the daemon started
 }
 
 // A file is one backup. Its manifest is only a claim until a recovery code has opened it.
 type file struct {
 	backup.Manifest
-	path string
+	path  string
+	given string // see File
 
 	compared atomic.Pointer[comparison] // nil until compareSteps is done with it
 
@@ -55,10 +57,20 @@ type File struct {
 	Node    string    `json:"node"` // the node that created it
 	Created time.Time `json:"created"`
 	Check   string    `json:"check"` // the check value of its recovery code
+
+	Given string `json:"given_as,omitempty"` // the name or path under which it was added
+}
+
+// Title names the file as the person who added it knows it.
+func (f File) Title() string {
+	if f.Given == "" || filepath.Base(f.Given) == f.Name {
+		return cmp.Or(f.Given, f.Name)
+	}
+	return f.Given + " (" + f.Name + ")"
 }
 
 func (f *file) view() File {
-	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: fsm.CheckValue(f.Domain)}
+	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: fsm.CheckValue(f.Domain), Given: f.given}
 }
 
 func (s *fileSet) dir() string { return filepath.Join(s.dataDir, "restore-files") }
@@ -86,6 +98,7 @@ func (s *fileSet) list() (list []*file, err error) {
 			if f, err = peek(path); err != nil { // the flow asks for it again if it lacks keys
 				continue
 			}
+			f.given = s.given[path]
 		}
 		known[path] = f
 		if !slices.ContainsFunc(list, f.isCopyOf) {
@@ -116,7 +129,7 @@ func peek(path string) (*file, error) {
 }
 
 // store writes a verified backup, named by its digest.
-func (s *fileSet) store(digest []byte, from io.Reader) error {
+func (s *fileSet) store(digest []byte, given string, from io.Reader) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	path := filepath.Join(s.dir(), fmt.Sprintf("%x.backup", digest))
@@ -127,6 +140,7 @@ func (s *fileSet) store(digest []byte, from io.Reader) error {
 		return err
 	}
 	delete(s.known, path)
+	s.given[path] = given
 	return files.Replace(path, func(to *os.File) error { _, err := io.Copy(to, from); return err })
 }
 
@@ -134,12 +148,13 @@ func (s *fileSet) removeAll() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.known = nil
+	clear(s.given)
 	return errors.Join(os.RemoveAll(s.dir()), os.RemoveAll(restore.UploadedPath(s.dataDir)), spares.Forget(s.dataDir))
 }
 
 // Add verifies a backup as far as possible without the recovery code, and keeps it until the restore is finished. It also takes the
-// file of a spare card.
-func (f *Flow) Add(from io.Reader) (File, error) {
+// file of a spare card. name is what the person calls the file, and may be empty.
+func (f *Flow) Add(actor fsm.Actor, name string, from io.Reader) (File, error) {
 	m, err := f.current()
 	if err != nil {
 		return File{}, err
@@ -160,6 +175,9 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 		if m != nil {
 			known = m.State().Backup
 		}
+		if err := m.note(actor, fsm.NoteRestoreFile, "the file of a spare card"); err != nil {
+			return File{}, err
+		}
 		return f.addSpare(content, known)
 	}
 
@@ -170,16 +188,20 @@ func (f *Flow) Add(from io.Reader) (File, error) {
 	if m != nil && b.Manifest.Cluster.ID != m.State().Cluster.ID {
 		return File{}, acts.Refuse("this backup is of another cluster (%s)", acts.Clipped(b.Manifest.Cluster.Name))
 	}
+	if err := m.note(actor, fsm.NoteRestoreFile, b.Manifest.FileName()); err != nil {
+		return File{}, err
+	}
 	defer f.changed()
 
+	name = acts.Line(name)
 	if err := spares.Keep(f.node.Dir, spares.FromLater, spares.In(b.Manifest.Lock)); err != nil {
 		return File{}, fmt.Errorf("keeping the backup on this node: %w", err)
 	}
-	if err := f.files.store(digest.Sum(nil), io.NewSectionReader(held, 0, size)); err != nil {
+	if err := f.files.store(digest.Sum(nil), name, io.NewSectionReader(held, 0, size)); err != nil {
 		return File{}, fmt.Errorf("keeping the backup on this node: %w", err)
 	}
 	_, err = f.files.list()
-	return (&file{Manifest: b.Manifest}).view(), err
+	return (&file{Manifest: b.Manifest, given: name}).view(), err
 }
 
 func (f *Flow) countArrival(n int) {

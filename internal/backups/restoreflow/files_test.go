@@ -29,7 +29,7 @@ func TestFilesThatAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMember(t, restored(lost))
-			if _, err := m.Add(bytes.NewReader(content)); !acts.IsRefusal(err) {
+			if _, err := m.Add(console, "", bytes.NewReader(content)); !acts.IsRefusal(err) {
 				t.Errorf("got %v, want a refusal", err)
 			}
 			if kept := m.view(console).Files; len(kept) > 0 {

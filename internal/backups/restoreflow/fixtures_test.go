@@ -202,13 +202,18 @@ type replica struct {
 	acts.Replica
 	state    *fsm.State
 	commands []fsm.Command
+	notes    []string // who has given what to the flow; these are not among the commands
 }
 
 func (r *replica) State() *fsm.State      { return r.state }
 func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
 func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
-	r.commands = append(r.commands, cmd)
+	if note, is := cmd.(*fsm.RecordNote); is && strings.HasPrefix(note.Act, "restore.") {
+		r.notes = append(r.notes, note.Actor.Name+" "+note.Act)
+	} else {
+		r.commands = append(r.commands, cmd)
+	}
 	return 0, nil
 }
 
@@ -220,7 +225,7 @@ func (m *machine) add(a archive) string {
 
 func (m *machine) addBytes(content []byte) string {
 	m.t.Helper()
-	added, err := m.Add(bytes.NewReader(content))
+	added, err := m.Add(console, "", bytes.NewReader(content))
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -94,7 +94,7 @@ type session struct {
 
 // New returns the flow of a node.
 func New(n Node) *Flow {
-	return &Flow{node: n, files: fileSet{dataDir: n.Dir}, wake: make(chan struct{}, 1)}
+	return &Flow{node: n, files: fileSet{dataDir: n.Dir, given: map[string]string{}}, wake: make(chan struct{}, 1)}
 }
 
 // Enter gives the flow the parts of a node that has become a member.
@@ -200,13 +200,20 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 		return acts.Refuse("this node has no backups yet: give it the files first")
 	}
 
-	if err = f.keepCode(typed, needed); err == nil {
-		return nil
+	digest, code, err := parseCode(typed, needed)
+	if err != nil {
+		if m != nil {
+			m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
+		}
+		return restore.RefuseCode(err.Error())
 	}
-	if m != nil {
-		m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
+
+	if err := m.note(actor, fsm.NoteRestoreCode, "check value "+fsm.CheckValue(digest)); err != nil {
+		code.Clear()
+		return err
 	}
-	return restore.RefuseCode(err.Error())
+	f.keepCode(digest, code)
+	return nil
 }
 
 // neededCodes returns the digests of the recovery codes of a cluster and its key domains.
@@ -233,18 +240,13 @@ func parseCode(typed []byte, needed []string) (digest string, code *backup.Code,
 	return digest, code, nil
 }
 
-func (f *Flow) keepCode(typed []byte, needed []string) error {
-	digest, code, err := parseCode(typed, needed)
-	if err != nil {
-		return err
-	}
+func (f *Flow) keepCode(digest string, code *backup.Code) {
 	defer f.changed()
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.begin().forgetCode(digest)
 	f.session.codes[digest] = code
-	return nil
 }
 
 // code returns a copy of a recovery code for the caller to clear, or nil.
@@ -295,7 +297,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 	if err := fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
 		return err
 	}
-	if err := a.Others.check(m.State()); err != nil {
+	if err := a.Others.check(m.State(), f.newRound(m).lead); err != nil {
 		return err
 	}
 

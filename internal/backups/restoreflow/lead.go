@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -64,10 +65,16 @@ type contact struct {
 	since    time.Time // of the first in a series of failures
 }
 
-// check refuses nodes that the flow would wait for in vain.
-func (o *Others) check(s *fsm.State) error {
+// check refuses nodes that the flow would wait for in vain. It also keeps a mistyped name from displacing the nodes of the earlier
+// decision, which may be nil.
+func (o *Others) check(s *fsm.State, earlier *lead) error {
 	if o == nil {
 		return nil
+	}
+
+	var dropped []string
+	if earlier != nil {
+		dropped = slices.DeleteFunc(slices.Clone(earlier.nodes), func(node string) bool { return slices.Contains(o.Nodes, node) || !isKnown(s, node) })
 	}
 
 	for _, node := range o.Nodes {
@@ -77,8 +84,18 @@ func (o *Others) check(s *fsm.State) error {
 		if _, member := s.Nodes[node]; !member && Awaited(s) == 0 {
 			return acts.Refuse("%s is not in this cluster, and the restore expects no further node: let it join first", node)
 		}
+		if len(dropped) > 0 && !isKnown(s, node) && !earlier.includes(node) {
+			return acts.Refuse("nothing was changed: neither this cluster nor the lost one has a node %s, and the restore would no longer include %s. "+
+				"If the name is right, let that node join first, or name the others too", node, text.And(dropped))
+		}
 	}
 	return nil
+}
+
+// isKnown reports whether a node is a member, or was one of the lost cluster.
+func isKnown(s *fsm.State, node string) bool {
+	_, member := s.Nodes[node]
+	return member || slices.Contains(s.Backup.After.Nodes, node)
 }
 
 // decide takes a person's answers for the other nodes. Without any, an earlier decision of the same person stays.
@@ -347,7 +364,7 @@ func (r *round) release(ctx context.Context, nodes []string) (silent []string) {
 
 // StopEverywhere is Stop for a person: it also ends the flow on the other nodes that take part. It returns the nodes that it has not
 // reached. They forget their codes when the lease ends.
-func (f *Flow) StopEverywhere(ctx context.Context) (silent []string) {
+func (f *Flow) StopEverywhere(ctx context.Context, actor fsm.Actor) (silent []string) {
 	f.mu.Lock()
 	m := f.member
 	if f.session.leader != nil {
@@ -356,7 +373,13 @@ func (f *Flow) StopEverywhere(ctx context.Context) (silent []string) {
 	f.mu.Unlock()
 
 	r := f.newRound(m)
-	f.Stop()
+	f.Stop() // first, so that no failure keeps the codes in memory
+	if r.end != nil {
+		if err := m.note(actor, fsm.NoteRestoreStop, ""); err != nil {
+			m.Log.Error("the stop of the restore was not recorded", "error", err)
+		}
+	}
+
 	if r.lead == nil {
 		return nil
 	}

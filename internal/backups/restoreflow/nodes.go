@@ -26,6 +26,7 @@ type NodeView struct {
 	Node     string    `json:"node"`
 	State    State     `json:"state"`             // of the node as a whole: "working", "waiting" or "done"
 	Joined   bool      `json:"joined"`            // false for a node that is still expected
+	Unknown  bool      `json:"unknown,omitempty"` // it has not joined, and the lost cluster had no node with this name
 	Included bool      `json:"included"`          // this node's flow does its part, and gives it the codes that it needs
 	By       fsm.Actor `json:"by,omitzero"`       // in whose name it continues automatically
 	Problem  string    `json:"problem,omitempty"` // why its steps are not known, or why it does not take them
@@ -145,6 +146,7 @@ func (r *round) describe(node string, all map[string]report) NodeView {
 	v := NodeView{Node: node, State: Waiting, Joined: joined, Included: r.lead.includes(node), By: answer.By, Steps: []Step{}}
 	switch {
 	case !joined:
+		v.Unknown = !isKnown(r.s, node)
 		return v
 	case answer.err != nil && time.Since(member.Joined).Abs() < settleTime: // the nodes have not found each other yet
 		v.State = Working

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // otherNodes answers with fixed steps, and collects what the nodes get.
@@ -191,7 +192,7 @@ func TestCodesWaitForTheNodesThatAreExpected(t *testing.T) {
 func TestLeaderForgetsTheCodesForOthers(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*machine, *otherNodes){
-		"it is stopped":            func(m *machine, _ *otherNodes) { m.StopEverywhere(m.t.Context()) },
+		"it is stopped":            func(m *machine, _ *otherNodes) { m.StopEverywhere(m.t.Context(), cleo) },
 		"another node is stopped":  func(m *machine, o *otherNodes) { o.reports["node2"] = report{Stopped: true} },
 		"another person continues": func(m *machine, _ *otherNodes) { m.answer(console, Answers{}) },
 	} {
@@ -226,7 +227,7 @@ func TestFollowerForgetsTheCodes(t *testing.T) {
 		"the leader stops":        func(m *machine) { _ = m.hears(cleo, question{Flow: ours.Flow, Stop: true}, nil) },
 		"the leader is silent":    func(*machine) { <-time.After(lease + time.Second) },
 		"a person continues here": func(m *machine) { m.answer(cleo, Answers{}) },
-		"a person stops it here":  func(m *machine) { m.StopEverywhere(m.t.Context()); _ = m.hears(cleo, ours, codes) },
+		"a person stops it here":  func(m *machine) { m.StopEverywhere(m.t.Context(), cleo); _ = m.hears(cleo, ours, codes) },
 	} {
 		testenv.Bubble(t, func(t *testing.T) { // time is virtual
 			m := newMember(t, restored(lostCluster(rootKey)))
@@ -252,4 +253,21 @@ func TestFollowerForgetsTheCodes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMistypedNodeDoesNotReplaceTheOthers(t *testing.T) {
+	t.Parallel()
+	m, _ := newLeader(t, fsm.Manual)
+	m.answer(cleo, including(true, "node2", "node3"))
+	if err := m.Continue(cleo, including(true, "nod2", "node3")); !acts.IsRefusal(err) || !m.round().lead.includes("node2") {
+		t.Fatalf("got %v, and the restore includes %q", err, m.round().lead.nodes)
+	}
+
+	m.answer(cleo, including(true, "node2", "node3", "spare"))
+	for _, n := range must(m.Overview(t.Context(), cleo)).Nodes {
+		if !n.Included || n.Unknown != (n.Node == "spare") {
+			t.Errorf("got %+v", n)
+		}
+	}
+	m.answer(cleo, including(true, "node3", "spare"))
 }

@@ -113,6 +113,7 @@ func (p *Plan) use(from *file) {
 func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 	lost := base.State
 	used := map[*file]bool{}
+	types := plannedTypes{}
 	for _, label := range lost.Labels() {
 		slot, current := lost.Slots[label]
 		if !current {
@@ -152,6 +153,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 
 			one.Keys++
 			used[from.file] = true
+			types.add(here.Module, held.Type, from.name())
 			if wanted.NeedsMoreThan(here) {
 				waiting.add(from, "not restored on this node, but only to "+guardedPlace(slot, tokens, wanted))
 			}
@@ -170,6 +172,12 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		p.Slots = append(p.Slots, one)
 	}
 
+	f.warnOfTypes(ctx, p, types)
+	f.planFiles(p, lost, list, used)
+}
+
+// planFiles adds the files from which keys come, and the cards that open them.
+func (f *Flow) planFiles(p *Plan, lost *fsm.State, list []*file, used map[*file]bool) {
 	for _, from := range list {
 		if !used[from] {
 			continue

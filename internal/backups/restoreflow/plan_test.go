@@ -1,6 +1,7 @@
 package restoreflow
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
@@ -99,5 +100,30 @@ func TestPlanNamesTheCryptoOfficersWhoCanLogIn(t *testing.T) {
 
 	if got := m.unlockedPlan().Officers; !slices.Equal(got, []string{"cleo"}) {
 		t.Errorf("got %q, want only cleo", got)
+	}
+}
+
+func TestPlanWarnsOfTypesThatTheModuleLacks(t *testing.T) {
+	t.Parallel()
+	module := startSoftHSM(t)
+	for kind, want := range map[string]string{
+		"EC P-256":  "",
+		"ML-DSA-65": "Module softhsm lists no mechanism for ML-DSA-65 keys, so it will probably refuse root.",
+	} {
+		h := rootKey
+		h.Type = kind
+		m := newMachine(t)
+		m.softHSM = module
+		m.add(archive{state: lostCluster(h)})
+		checkText(t, "warnings", m.unlockedPlan().Warnings, want)
+	}
+}
+
+func TestPlanNamesFilesAsTheyWereGiven(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	added := must(m.Add(console, "stick/root.tar", bytes.NewReader(archive{state: lostCluster(rootKey)}.write(t))))
+	if got := m.unlockedPlan().Files[0].Title(); got != "stick/root.tar ("+added.Name+")" {
+		t.Errorf("the plan names the file %q", got)
 	}
 }

@@ -111,8 +111,7 @@ func ofCluster(list []*file, id string) []*file {
 // effort is 1 for a file that needs smart cards which were lost or replaced, and otherwise 0. Such a file comes last, because a request
 // for cards holds up the others.
 func (f *file) effort(s *fsm.State) int {
-	opens := catalog.OpensOf(f.Manifest)
-	if f.Level != backup.LevelCards || (opens == catalog.Opens(s) && s.Backup.Cards.Lacking() == 0) || slices.Contains(s.Backup.StillOpen(), opens) {
+	if f.Level != backup.LevelCards || s.BackupNeeds("").Opens(catalog.OpensOf(f.Manifest)) {
 		return 0
 	}
 	return 1

@@ -62,7 +62,8 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		step := r.next(ctx, slot, missing[label])
 		asks := step.State == Pending || step.Need == Code || step.Need == NewCode
 		if asks && fsm.Authorize(r.s, r.actor, r.m.Name(), fsm.MayManageSlots, label) != nil {
-			step = waiting(step.Action, Account, "A crypto officer of this slot has to log in and continue.")
+			step = r.waitingForAccount(step.Action, "A crypto officer of this slot has to log in and continue.",
+				func(a fsm.Account) bool { return a.Has(fsm.CryptoOfficer) })
 		}
 		step.Slot = label
 		step.Problems = slices.Concat(step.Problems, r.leftOut(label), r.unreadable(label))
@@ -301,7 +302,7 @@ func (r *round) shareStep(slot fsm.Slot, here slots.View) Step {
 		return r.codeStep(label, waiting(Share, Code, "Enter its temporary authentication code again."), "The node asks the custodians.",
 			func(ctx context.Context, code []byte) error { return r.m.Slots.Prepare(ctx, r.actor, label, code) })
 	case r.s.Live(label, split) < split.Threshold:
-		return waiting(Share, Account, who+" Enable their accounts first.")
+		return r.waitingForAccount(Share, who+" Enable their accounts first.", func(a fsm.Account) bool { return slices.Contains(split.Holders(), a.Name) })
 	}
 	return waiting(Share, Person, who)
 }

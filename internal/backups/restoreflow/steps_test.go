@@ -190,3 +190,23 @@ func TestTokenIsDoneWhenItHasTheKeysOfOtherNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestAccountThatRootCannotEnable(t *testing.T) {
+	t.Parallel()
+	for approvers, inWebConf := range map[int]bool{2: true, 3: false} {
+		s := restored(lostCluster(rootKey))
+		s.Policies = map[string]fsm.Policy{"account.put": {Act: "account.put", Needs: 2, Role: fsm.SecurityOfficer}}
+		delete(s.Accounts, "sam")
+		for _, name := range []string{"ann", "ben", "dan"}[:approvers] {
+			s.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}
+		}
+
+		s.Accounts["cleo"] = fsm.Account{Name: "cleo", Disabled: true, Roles: s.Accounts["cleo"].Roles}
+		s.Backup.After.Time = longAgo
+		s.Backup.After.Closed = []string{"cleo"}
+		step := newMember(t, s).round().waitingForAccount(Create, "", func(a fsm.Account) bool { return a.Has(fsm.CryptoOfficer) })
+		if step.InWebConf != inWebConf {
+			t.Errorf("with %d officers: %+v", approvers, step)
+		}
+	}
+}

@@ -38,6 +38,8 @@ type Step struct {
 	Approval string   `json:"approval,omitempty"` // the ID of the request that it waits for
 	Outdated bool     `json:"outdated,omitempty"` // the files have missing keys with earlier names or certificates
 
+	InWebConf bool `json:"in_webconf,omitempty"` // the account that it waits for cannot be enabled from the command line
+
 	do   func(context.Context) error
 	from *file    // of an import
 	keys []string // its fingerprints

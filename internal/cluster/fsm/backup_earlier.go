@@ -25,7 +25,7 @@ func (s *State) retireBackupKey() {
 	if s.Protocol() < protocolEarlierKeys || code == "" {
 		return
 	}
-	e := EarlierKey{Opens: BackupOpens(code, b.KeyLock()), Code: code, Need: b.Cards.Need}
+	e := EarlierKey{Opens: b.Opens(), Code: code, Need: b.Cards.Need}
 	for _, k := range b.Cards.Known {
 		if k.Share > 0 {
 			e.Cards = append(e.Cards, k)

@@ -64,7 +64,7 @@ func (s *State) rechecked(items ...string) {
 // recheckedByDrill marks the recovery code as checked if a drill has used the current secrets. The cards count as checked only if the
 // drill has also opened a key.
 func (s *State) recheckedByDrill(d Drill) {
-	if d.Opens != BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()) {
+	if d.Opens != s.Backup.Opens() {
 		return
 	}
 	s.rechecked(ItemCode)

@@ -211,7 +211,7 @@ func (s *State) keepNeeded(b BackedUp, leaving string) {
 func (s *State) RemovedBackups(slot string) (list []BackedUp) {
 	for _, b := range s.Backup.Keys {
 		if node, removed := strings.CutPrefix(b.Node, removedPrefix); removed && b.Slot == slot {
-			list = append(list, BackedUp{node, slot, s.openable(slot)(b.Files)})
+			list = append(list, BackedUp{node, slot, s.BackupNeeds(slot).counting(b.Files)})
 		}
 	}
 	slices.SortFunc(list, func(a, b BackedUp) int { return strings.Compare(a.Node, b.Node) })

@@ -293,7 +293,7 @@ func (s *State) keepOfficer(slot *Slot, node string, o Officer) {
 	}
 }
 
-// withProtection returns a reported key with ProtectedSince and Born set. A new copy takes them from a protected copy on another node.
+// withProtection returns a reported key with ProtectedSince and Born set. A new copy takes them from an earlier one that is protected.
 func (s *State) withProtection(label string, h, old Held, at time.Time) Held {
 	switch {
 	case !h.Protected:
@@ -307,14 +307,29 @@ func (s *State) withProtection(label string, h, old Held, at time.Time) Held {
 		h.Born = false
 	default:
 		h.ProtectedSince = at
-		for _, node := range sorted(s.Keys[label]) {
-			if other := s.Keys[label][node].Keys[h.Fingerprint]; other.Protected {
-				h.ProtectedSince = other.ProtectedSince
-				h.Born = other.Born || h.Born
-				break
-			}
+		if earlier := s.protectedCopy(label, h.Fingerprint); earlier.Protected {
+			h.ProtectedSince = earlier.ProtectedSince
+			h.Born = earlier.Born || h.Born
 		}
 	}
 
 	return h
+}
+
+// protectedCopy returns a protected copy of a key on some node. For a key that comes back from a backup, it returns the last copy.
+func (s *State) protectedCopy(label, fp string) Held {
+	for _, node := range sorted(s.Keys[label]) {
+		if other := s.Keys[label][node].Keys[fp]; other.Protected {
+			return other
+		}
+	}
+	if s.Protocol() < ProtocolProtections || s.listsKey(label, fp) {
+		return Held{}
+	}
+
+	if last, absent := s.AbsentKey(label, fp); absent {
+		return last
+	}
+	lost := s.lostSlot(label).Keys[fp].Latest
+	return Held{Protected: !lost.ProtectedSince.IsZero(), ProtectedSince: lost.ProtectedSince, Born: lost.Born}
 }

@@ -300,7 +300,7 @@ func expectedAll(s *State) {
 	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true, Wiped: true})
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 	for label, slot := range s.Backup.After.Slots {
-		slot.Keys = with(slot.Keys, "key-0", LostKey{Latest: LatestCopy{"01", "node1", "0a0b0c0d", "b1", true, true, "root", testHeld("key-0").Certs}})
+		slot.Keys = with(slot.Keys, "key-0", LostKey{Latest: LatestCopy{"01", "node1", "0a0b0c0d", "b1", true, true, "root", testHeld("key-0").Certs, epoch, true}})
 		s.Backup.After.Slots[label] = slot
 	}
 }

@@ -131,7 +131,7 @@ func lostCodes(before, after *State, slot string) (losses []loss) {
 func changedSlots(a, b *State) (slots []string, fallbacks bool) {
 	// The conditions are, in order: the stored backups that nodes have reported, the copies in escrow, the number of card holders who are
 	// lacking to open backups, the recovery code, the backup key, and which smart cards are lost. The last four decide which of the
-	// stored backups can still be opened (see openable).
+	// stored backups can still be opened (see BackupNeeds).
 	fallbacks = !cow.Same(a.Backup.Keys, b.Backup.Keys) || !cow.Same(a.Escrow.Keys, b.Escrow.Keys) || a.Backup.Cards.Lacking() != b.Backup.Cards.Lacking() ||
 		!bytes.Equal(a.Backup.Code.Public, b.Backup.Code.Public) || !bytes.Equal(a.Backup.KeyLock(), b.Backup.KeyLock()) ||
 		!slices.EqualFunc(a.Backup.Cards.Known, b.Backup.Cards.Known, func(x, y BackupCard) bool { return x.Lost == y.Lost })

@@ -3,10 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -156,48 +153,6 @@ func (c Copies) best(fp string, holds func(node string) bool) (a availability) {
 		}
 	}
 	return a
-}
-
-// UsableBackups is CurrentBackups, but returns none while it is in doubt that anybody has the recovery code and cards (Backup.Unproved).
-func (s *State) UsableBackups(slot string) []BackedUp {
-	if s.Backup.Unproved() {
-		return nil
-	}
-	return s.CurrentBackups(slot)
-}
-
-// CurrentBackups returns the stored backups of a slot that the current recovery code, cards and wrapping key open, by node.
-func (s *State) CurrentBackups(slot string) (list []BackedUp) {
-	if len(s.Backup.Keys) == 0 {
-		return nil
-	}
-	openable := s.openable(slot)
-	for _, node := range sorted(s.Nodes) {
-		list = append(list, BackedUp{Node: node, Slot: slot, Files: openable(s.BackedUp(node, slot))})
-	}
-	return list
-}
-
-// openable returns a filter that keeps the backups of a slot which the current recovery code, cards and wrapping key open.
-func (s *State) openable(slot string) func([]StoredBackup) []StoredBackup {
-	opens := s.Backup.StillOpen()
-	if s.Backup.Cards.Lacking() == 0 {
-		opens = append(opens, BackupOpens(s.Backup.Code.Digest(), s.Backup.KeyLock()))
-	}
-	return func(files []StoredBackup) []StoredBackup {
-		return slices.DeleteFunc(slices.Clone(files), func(f StoredBackup) bool {
-			return !slices.Contains(opens, f.Opens) || !s.Labeled(slot).Unwraps(f.Under)
-		})
-	}
-}
-
-// BackupOpens returns StoredBackup.Opens for the digest of a recovery code and the lock of a backup key.
-func BackupOpens(code string, lock []byte) string {
-	var compact bytes.Buffer // the manifest of a backup has the lock as indented JSON
-	if json.Compact(&compact, lock) == nil {
-		lock = compact.Bytes()
-	}
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %x\n", code, lock)))
 }
 
 // SameTokens maps each node that shares its token to the sorted nodes that see it, itself included. Keyferry puts one transport key

@@ -38,8 +38,21 @@ const (
 
 var wrongSecretActs = []string{NoteWrongToOpen, NoteWrongToDrill, NoteWrongToConfirm, NoteWrongCard, NoteWrongEnrollment}
 
+// ProtocolRestoreNotes is the first protocol with notes about what people give to the restore of a cluster.
+const ProtocolRestoreNotes = 7
+
+// The notes since ProtocolRestoreNotes.
+const (
+	NoteRestoreFile = "restore.add-file"
+	NoteRestoreCode = "restore.unlock" // the node keeps a recovery code in memory
+	NoteRestoreStop = "restore.stop"
+)
+
+var restoreNotes = []string{NoteRestoreFile, NoteRestoreCode, NoteRestoreStop}
+
 var noteActs = []string{NoteLogin, NoteLogout, NoteLoginRefused, NoteLocked, NoteShareEntered, NoteShareRefused, NoteShareExpired,
-	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged, NoteForwarded}
+	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged, NoteForwarded,
+	NoteRestoreFile, NoteRestoreCode, NoteRestoreStop}
 
 // RecordNote writes an entry about something that happened on the reporting node and that no other
 // command tells of. The node vouches for who did it, as it does for the people logged in on it: so a note

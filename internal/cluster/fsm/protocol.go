@@ -109,6 +109,9 @@ func protocol(cmd Command) int {
 		if slices.Contains(wrongSecretActs, c.Act) {
 			need = max(need, ProtocolWrongSecrets)
 		}
+		if slices.Contains(restoreNotes, c.Act) {
+			need = max(need, ProtocolRestoreNotes)
+		}
 	case *DismissItem:
 		if slices.Contains(setupItems, c.Item) {
 			need = max(need, ProtocolSetup)

@@ -199,31 +199,50 @@ func (s *State) restoreSteps() []restoreStep {
 	return steps
 }
 
+// RootCanEnable reports whether enough people can log in to approve that root on a node enables an account.
+func (s *State) RootCanEnable(node, name string) bool {
+	a := s.Accounts[name]
+	_, blocked := s.blocksFor(restoreStep{cmd: &PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}}, node, []Actor{rootAsker})
+	return !blocked
+}
+
+// rootAsker has every right, but needs one more approval than an account.
+var rootAsker = Actor{Kind: ByConsole, Name: "root"}
+
 // blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
 func (s *State) blocks(step restoreStep) (blockedStep, bool) {
-	askers := []Actor{{Kind: ByConsole, Name: "root"}} // root has every right, but needs one more approval
+	askers := []Actor{rootAsker}
+	for _, name := range sorted(s.Accounts) {
+		if !s.Accounts[name].Disabled {
+			askers = append(askers, Actor{Kind: ByAccount, Name: name})
+		}
+	}
+	return s.blocksFor(step, simulatedNode, askers)
+}
+
+// blocksFor is blocks for some requesters on a node.
+func (s *State) blocksFor(step restoreStep, node string, askers []Actor) (blockedStep, bool) {
 	var votes []Vote
 	for _, name := range sorted(s.Accounts) {
 		a := s.Accounts[name]
 		if a.Disabled {
 			continue
 		}
-		v := Vote{Account: name, Since: a.Created, Node: simulatedNode, Joined: s.Nodes[simulatedNode].Joined}
+		v := Vote{Account: name, Since: a.Created, Node: node, Joined: s.Nodes[node].Joined}
 		if a.canSignApprovals() {
 			v.Signature = new(Signature)
 		}
-		askers = append(askers, Actor{Kind: ByAccount, Name: name})
 		votes = append(votes, v)
 	}
 
 	_, onHSM := step.cmd.(*BeginAct)
 	b := blockedStep{what: step.what, later: !onHSM}
 	for _, asker := range askers {
-		if Authorize(s, asker, simulatedNode, permission(step.cmd), slotOf(step.cmd)) != nil {
+		if Authorize(s, asker, node, permission(step.cmd), slotOf(step.cmd)) != nil {
 			continue
 		}
-		request := Approval{Asker: asker, Node: simulatedNode, Slot: slotOf(step.cmd), Votes: votes}
-		rules := s.policiesOn(step.cmd, Meta{Node: simulatedNode, Actor: asker})
+		request := Approval{Asker: asker, Node: node, Slot: slotOf(step.cmd), Votes: votes}
+		rules := s.policiesOn(step.cmd, Meta{Node: node, Actor: asker})
 		at := slices.IndexFunc(rules, func(p Policy) bool { return s.missing(request, []Policy{p}) > 0 })
 		if at < 0 {
 			return blockedStep{}, false

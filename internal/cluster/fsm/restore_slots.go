@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // A restored cluster starts without the tokens and keys of the lost nodes. This file records which slots and keys the lost cluster had,
 // so that the checklist can wait for the keys, and the keys keep their purposes when they come back.
@@ -55,6 +58,9 @@ type LatestCopy struct {
 
 	Label string `json:"label,omitempty" since:"7"` // CKA_LABEL; empty unless the state has both names exactly
 	Certs Certs  `json:"certs,omitempty" since:"7"` // identifies its certificates
+
+	ProtectedSince time.Time `json:"protected_since,omitzero" since:"7"` // see Held; zero unless a key domain protected all copies
+	Born           bool      `json:"born_protected,omitempty" since:"7"` // likewise
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.

@@ -316,6 +316,8 @@ func (s *survey) keyTile() Tile {
 	case k.all == 0:
 		t.Unit = ""
 		t.Mark = neutral("No keys")
+	case k.missing > 0 && k.incomplete == 0 && s.OnlyUnreleased():
+		t.Mark = mark(warn, rest)
 	case k.missing+k.incomplete > 0:
 		t.Mark = mark(bad, rest)
 	case k.atRisk > 0:

@@ -189,7 +189,10 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 		return step{}, acts.Refuse("the key domain of slot %q has no spare code: relock it with the previous recovery code or smart cards", label)
 	case q.Step == Replace:
 		spare := ""
-		if d.HasSpare() {
+		switch {
+		case d.HasSpare() && d.Sealed.Code != s.Backup.Code.Digest():
+			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " would be removed: to keep it, relock the domain first"
+		case d.HasSpare():
 			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
 		}
 		return step{do: ceremony.create, officer: true, vouches: true}, c.confirm(ctx, q, local.Final,

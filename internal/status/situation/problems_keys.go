@@ -42,6 +42,11 @@ func (v *Situation) missingKeyProblems() []Problem {
 	}
 
 	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
+	if v.OnlyUnreleased() { // the slot's settings ask for that, so it is no failure
+		return []Problem{keysMissing.problem("", "").withSeverity(Warn).withText("%s not copied to all nodes before a release.", keys).
+			addRemedy("Until then, applications can use such a key only on the nodes that have it.")}
+	}
+
 	p := keysMissing.problem("", "").withText("%s missing on some nodes.", keys).addRemedy("Applications on a node without a key fail when they need it.")
 
 	unable := map[string]bool{} // nodes whose HSM cannot import a key that they lack
@@ -82,6 +87,26 @@ func (v *Situation) missingKeyProblems() []Problem {
 	}
 
 	return []Problem{p.withSeverity(Warn).addRemedy("%s", why)}
+}
+
+// OnlyUnreleased reports whether each key that nodes lack waits for its release to all of them.
+func (v *Situation) OnlyUnreleased() bool {
+	awaited := map[slotKey][]string{}
+	for _, w := range v.Waiting {
+		for _, k := range w.Releases {
+			id := slotKey{w.Slot, k.Key.Fingerprint}
+			awaited[id] = append(awaited[id], k.Nodes...)
+		}
+	}
+
+	return len(awaited) > 0 && !slices.ContainsFunc(v.Coverage, func(k coverage.KeyCoverage) bool {
+		for node, p := range k.Nodes {
+			if p.Gap() && k.Accepted == nil && !slices.Contains(awaited[slotKey{k.Slot, k.Key.Fingerprint}], node) {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // cannotTake reports whether a node lacks a key that its HSM cannot import.

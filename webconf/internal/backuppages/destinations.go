@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -105,7 +106,7 @@ func checkDestination(c *base.Call) error {
 			return httperr.New(http.StatusBadGateway, api.Destination, "the step %q failed: %s", step.Name, step.Error)
 		}
 	}
-	return c.Done(paths.Destinations, "A test file was written to "+trials[0].Target+" and read back.")
+	return c.Done(paths.Destinations, strings.TrimSpace("A test file was written to "+trials[0].Target+" and read back. "+trials[0].Caveat()))
 }
 
 // DestinationKinds are the kinds of destination that can be added.

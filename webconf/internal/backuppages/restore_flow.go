@@ -289,7 +289,7 @@ func addBackups(c *base.Call, next string, show func(*base.Call, *base.Form) err
 		}
 		chosen++
 		c.ExtendDeadline(base.UploadTime)
-		if _, err := c.Console.Node.RestoreFlow().Add(part); err != nil {
+		if _, err := c.Console.Node.RestoreFlow().Add(c.Actor, part.FileName(), part); err != nil {
 			f.Fail("", "The file %s is not used. %s", base.Clipped(part.FileName(), 100), words.Sentence(c.Explain(httperr.Expose(err)).Message))
 		}
 	}
@@ -315,7 +315,7 @@ func submitFlowCard(c *base.Call) error {
 
 func stopFlow(c *base.Call) error {
 	note := "The restore is stopped, and its codes are forgotten. The files stay, so you can continue later."
-	if silent := c.Console.Node.RestoreFlow().StopEverywhere(c.Request().Context()); len(silent) > 0 {
+	if silent := c.Console.Node.RestoreFlow().StopEverywhere(c.Request().Context(), c.Actor); len(silent) > 0 {
 		note += " " + words.And(silent) + " did not answer, and will forget them within two minutes."
 	}
 	return c.Done(base.RestoreFlowPath, note)

@@ -94,6 +94,11 @@ func importKey(c *base.Call) error {
 	}
 
 	if key, ok := uncertifiedKey(c, slot, b); ok && certificates.Own != nil {
+		if _, kept := c.Member.State().Escrow.Keys[key.Fingerprint]; b.Escrow && !kept {
+			if err := c.Member.Escrow.Take(c.Request().Context(), c.Actor, slot, key.Fingerprint); err != nil {
+				return c.ShowAgain(f, "escrow", err, showImportKey)
+			}
+		}
 		return finishKeyImport(c, key, fmt.Sprintf("The key %s is already on %s.", key.Label, key.Node), certificates, f.Secret("others"))
 	}
 
@@ -105,12 +110,11 @@ func importKey(c *base.Call) error {
 }
 
 // uncertifiedKey reports whether an earlier import has stored this key but not its certificate, and returns the key. Importing the same file
-// again then adds only the certificates. The token must have the same public key under the same label, without a certificate. A request for
-// escrow does not qualify, because adding certificates would not put the key into escrow.
+// again then adds the certificates, and the copy in escrow. The token must have the same public key under the same label, without a certificate.
 func uncertifiedKey(c *base.Call, slot string, b issuing.BroughtKey) (issuing.Created, bool) {
 	s, err := c.Member.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
 	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint},
-		err == nil && s.Label == b.Label && len(s.Chain) == 0 && !b.Escrow
+		err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0
 }
 
 // finishKeyImport stores the certificates of a key, and tells the user what in the file was not imported. others is the form field of that

@@ -34,10 +34,13 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 	for _, path := range found {
 		f, err := openBackup(path, slices.Contains(paths, path))
 		if err == nil {
-			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.UploadBackupRequest{File: f})
+			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.AddRestoreFileRequest{Name: path, File: f})
 			f.Close()
 		}
 		switch {
+		case err == nil && files.IsStream(path):
+			r.Note("The node keeps the backup from the pipe until the restore ends, so you can repeat the command without it.")
+			added++
 		case err == nil:
 			added++
 		case len(found) == 1 || ctx.Err() != nil:

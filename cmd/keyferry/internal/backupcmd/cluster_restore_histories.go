@@ -57,7 +57,7 @@ func historyRows(p *restoreflow.Plan, row func(...any)) {
 
 	for _, h := range p.Histories {
 		row("")
-		row(fmt.Sprintf("History %s ends with %s. Its nodes: %s.", h.ID, h.File.Name, strings.Join(h.Nodes, ", ")))
+		row(fmt.Sprintf("History %s ends with %s. Its nodes: %s.", h.ID, h.File.Title(), strings.Join(h.Nodes, ", ")))
 		if len(h.Keys) > 0 {
 			row("  Keys that only it has: " + h.KeyNames())
 		}

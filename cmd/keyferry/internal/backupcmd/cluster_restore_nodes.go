@@ -54,6 +54,9 @@ func (r *guidedRestore) chooseNodes(v restoreflow.View) error {
 	if r.nodes != "" && len(nodes) > 0 {
 		fmt.Fprintln(r.Err, base.Printable(fmt.Sprintf("The restore includes %s. Each gets %s.", text.And(nodes), whatNodesGet)))
 	}
+	if dropped := slices.DeleteFunc(included, func(node string) bool { return slices.Contains(nodes, node) }); len(dropped) > 0 {
+		fmt.Fprintln(r.Err, base.Printable("This leaves out "+text.And(dropped)+", which the restore has included so far."))
+	}
 	return nil
 }
 
@@ -108,6 +111,8 @@ func nodeRows(nodes []restoreflow.NodeView, row func(...any)) {
 	for _, n := range nodes {
 		row("")
 		switch {
+		case n.Unknown:
+			row(n.Node + " has not joined, and the lost cluster had no node with this name. Check the name after --node.")
 		case !n.Joined:
 			row(n.Node + " has not joined yet.")
 		case n.Problem != "":

@@ -22,7 +22,7 @@ func restorePlanRows(v restoreflow.View, row func(...any)) {
 
 	row(fmt.Sprintf("It uses %d of %s:", len(p.Files), base.Count(len(v.Files), "file")))
 	for _, f := range p.Files {
-		row("  " + f.Name)
+		row("  " + f.Title())
 	}
 
 	row("")
@@ -69,6 +69,10 @@ func stepRows(steps []restoreflow.Step, node string, row func(...any)) {
 
 // commandFor returns the command that helps a step that waits or has failed, or "".
 func commandFor(s restoreflow.Step) string {
+	if s.InWebConf {
+		return ""
+	}
+
 	slot := text.ShellWord(s.Slot)
 	if s.Action == restoreflow.Import && s.Need == restoreflow.Person && s.State != restoreflow.Failed {
 		return "cluster restore DIRECTORY on a node with such a token, or keyferry backup restore FILE --slot " + slot + " --key KEY"

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -8,6 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
 
@@ -19,7 +22,7 @@ func backupDestinations(a *base.App) *cobra.Command {
 node. More in docs/guides/backups.md.`,
 		Example: "  keyferry backup destinations",
 		Args:    cobra.NoArgs,
-		RunE:    base.Call(a, api.ListDestinations, nil, destinationsTable),
+		RunE:    func(c *cobra.Command, _ []string) error { return listDestinations(c.Context(), a) },
 	})
 
 	test := backupTest(a)
@@ -36,6 +39,34 @@ node. More in docs/guides/backups.md.`,
 	}))
 
 	return c
+}
+
+func listDestinations(ctx context.Context, a *base.App) error {
+	v, err := api.ListDestinations.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return err
+	}
+
+	status, err := api.GetBackupStatus.Call(ctx, a.Client(), api.None{})
+	return a.Show(v, err, func(row func(...any)) {
+		destinationsTable(v, row)
+		overrideRows(v.Added, status.Nodes, row)
+	})
+}
+
+// overrideRows names the nodes that store backups at another address than the one that was added, as their configuration files can make
+// them do.
+func overrideRows(added []fsm.Destination, nodes []backups.NodeView, row func(...any)) {
+	for _, d := range added {
+		for _, n := range nodes {
+			for _, r := range n.Runs {
+				if r.Target == d.Name && r.Address != "" && r.Address != acts.Line(d.Address) {
+					row("")
+					row(fmt.Sprintf("%s uses %s for %s instead. Check its configuration file.", n.Node, r.Address, d.Name))
+				}
+			}
+		}
+	}
 }
 
 func destinationsTable(v api.Destinations, row func(...any)) {

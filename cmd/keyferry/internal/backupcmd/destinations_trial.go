@@ -32,6 +32,9 @@ The exit status is 0 only if every step passes. More in docs/guides/backups.md.`
 			}
 
 			for _, t := range trials {
+				if caveat := t.Caveat(); caveat != "" {
+					fmt.Fprintln(a.Err, "Warning: "+base.Printable(caveat))
+				}
 				if t.Left != "" {
 					fmt.Fprintf(a.Err, "The test file %s could not be deleted from %s. Backups do not need that right.\n", t.Left, t.Target)
 				}

@@ -18,7 +18,7 @@ func keysConfirmLoss(a *base.App) *cobra.Command {
 		Use:   "confirm-loss SLOT (KEY... | --all) --reason TEXT",
 		Short: "Confirm that vanished keys are no longer needed",
 		Long: `Confirm that keys which have vanished are no longer needed. Their alert ends, they are listed with the
-destroyed keys, and their last backups may be deleted automatically from then on.
+destroyed keys, and their last backups stay for 14 more days.
 
 With --certificate, confirm that keys whose certificates have vanished need none. The keys stay.`,
 		Args: cobra.MinimumNArgs(1),

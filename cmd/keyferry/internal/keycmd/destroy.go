@@ -30,8 +30,8 @@ Confirm by repeating the label with --confirm; for a key without a label, use --
 The command waits up to 30 seconds for the nodes that are online and have the slot active. If one of
 them still has the key then, the exit status is 1, and that node goes on trying.
 
-Only a backup or escrow can bring the key back, and its backups may be deleted automatically from
-then on. Without --confirm, the command shows the consequences, and destroys nothing.`,
+Only a backup or escrow can bring the key back, and its last backup stays for 14 more days.
+Without --confirm, the command shows the consequences, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			key := lookupKey(c.Context(), a, base.KeyRef(args))

@@ -92,8 +92,8 @@ its backups afterwards. If the file needs a password, it is read from the termin
 	return c
 }
 
-// importKey wraps a key for the HSM and stores it. If an earlier import has stored the key but not its certificate, it only returns the
-// fingerprint, so that the caller adds the certificate.
+// importKey wraps a key for the HSM and stores it. If an earlier import has stored the key but not its certificate, it only adds any copy
+// in escrow that is missing, and returns the fingerprint, so that the caller adds the certificate.
 func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtKey, key *keyfile.Key) (fingerprint string, err error) {
 	b.Public = key.Public.DER()
 	if len(key.Own) > 0 {
@@ -101,8 +101,11 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 		s, err := api.GetCertificate.Call(ctx, a.Client(), api.KeyRef{Slot: slot, Key: syncpkg.Key{Public: b.Public}.Fingerprint()})
 		if err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0 {
 			fmt.Fprintf(a.Out, "The %s key %s is already on %s, without a certificate. Its fingerprint is %s.\n", s.Type, s.Label, s.Node, s.Fingerprint)
-			if b.Escrow || b.Decrypt || b.ID != "" {
-				fmt.Fprintln(a.Out, "The key stays as it was first imported: --id, --decrypt and --escrow have no effect now.")
+			if b.Decrypt || b.ID != "" {
+				fmt.Fprintln(a.Out, "The key stays as it was first imported: --id and --decrypt have no effect now.")
+			}
+			if b.Escrow {
+				return s.Fingerprint, ensureEscrow(ctx, a, api.KeyRef{Slot: slot, Key: s.Fingerprint})
 			}
 			return s.Fingerprint, nil
 		}
@@ -129,6 +132,21 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 		fmt.Fprintln(a.Out, "The file limits the key to RSA-PSS. In the HSM, it is an ordinary RSA key without that limit.")
 	}
 	return made.Fingerprint, nil
+}
+
+// ensureEscrow puts a key into escrow, unless it is there.
+func ensureEscrow(ctx context.Context, a *base.App, key api.KeyRef) error {
+	d, err := api.GetKey.Call(ctx, a.Client(), key)
+	if err == nil && d.EscrowCopy.State == "" {
+		_, err = api.EscrowKey.Call(ctx, a.Client(), key)
+	}
+	if err != nil {
+		return fmt.Errorf("putting the key into escrow: %w", err)
+	}
+
+	fmt.Fprintln(a.Out, "The key is in escrow.")
+	a.WarnOfEscrow(ctx, key.Slot, key.Key)
+	return nil
 }
 
 // importCertificatesOf stores the chain of a key, and reports which certificates in its file were imported.
