@@ -109,9 +109,9 @@ func TestBackupOffers(t *testing.T) {
 	file := a.verdictOn(t, "root", catalog.Local).Backup.File
 
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, file, "stored in nas", "is lost with it")
-	destroy := alice.get(paths.Destroy("ca", first.Fingerprint))
-	destroy.wants(t, http.StatusOK, "can be restored from the backup "+file, "may be deleted automatically")
-	if strings.Contains(destroy.body, "cannot be undone") {
+	destroy := alice.send(paths.Destroy("ca", first.Fingerprint), "name", "root")
+	destroy.wants(t, http.StatusConflict, "can be restored from the backup "+file, "stays for 14 more days")
+	if strings.Contains(destroy.body, "lost for good") {
 		t.Error("a key with a backup is said to be gone for good")
 	}
 	alice.post("/slots/ca/remove").wants(t, http.StatusConflict, "The keys fresh and root can be restored from the backup "+file,

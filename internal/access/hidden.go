@@ -1,6 +1,7 @@
 package access
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -30,7 +31,7 @@ func (h Hidden) Subject(name string) bool {
 	return h.Slot(name) || h.Objects["app/"+name] || h.Objects["signing-client/"+name]
 }
 
-// Mentions reports whether a text has the label of a hidden slot as a word.
+// Mentions reports whether a text has the label of a hidden slot as a word. It is for paths, and for stored texts whose slot is not recorded.
 func (h Hidden) Mentions(text string) bool {
 	return slices.ContainsFunc(h.Labels, func(label string) bool { return indexWord(text, label) >= 0 })
 }
@@ -42,25 +43,44 @@ func (h Hidden) NamesSlot(text string) bool {
 	})
 }
 
-// Redact replaces the labels of hidden slots in a text, and the names of hidden applications, for which a visible one can wait.
+// Redact conceals the references to hidden slots and applications in a message that has no typed values, such as the error of a job or of a
+// module. The same word in another role stays: for the label "CA", "slot CA" is concealed, and "a CA certificate" is not.
 func (h Hidden) Redact(text string) string {
 	for _, label := range slices.Backward(h.Labels) { // "ca 2" before "ca"
-		text = redactWord(text, label)
+		text = redactName(text, label)
 	}
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !inName(r) }) {
 		if h.Objects["app/"+word] {
-			text = redactWord(text, word)
+			text = redactName(text, word)
 		}
 	}
 	return text
 }
 
-func redactWord(text, word string) (done string) {
-	for at := indexWord(text, word); at >= 0; at = indexWord(text, word) {
-		done = done + text[:at] + Concealed
-		text = text[at+len(word):]
+func redactName(text, name string) (done string) {
+	for at := indexWord(text, name); at >= 0; at = indexWord(text, name) {
+		done += text[:at]
+		text = text[at+len(name):]
+		if isReference(done, text) {
+			done += Concealed
+		} else {
+			done += name
+		}
 	}
 	return done + text
+}
+
+// introduction matches the end of a text after which a name follows.
+var introduction = regexp.MustCompile(`(?i)\b(slot|token|token of|application) $` + // its noun
+	`|\b(slots|crypto-officer of|crypto-user of)(([^.]|\.\S)*([,:;]| and| or))? \(?$` + // a list of slots, up to this item
+	`|"keyferry [^"]*$`) // the beginning of a command
+
+// isReference reports whether the word between two texts is used as the name of a slot or an application.
+func isReference(before, after string) bool {
+	alone := before == "" && after == ""
+	inPath := strings.HasSuffix(before, "/") || strings.HasPrefix(after, "/")
+	quoted := strings.HasSuffix(before, `"`) && strings.HasPrefix(after, `"`) && !strings.HasSuffix(before, `key "`)
+	return alone || inPath || quoted || introduction.MatchString(before)
 }
 
 func inName(r rune) bool {

@@ -34,7 +34,7 @@ var classes = map[string]class{
 	"slot":    {[]string{"zyxslot"}, true},
 	"object":  {[]string{"slot/zyxslot", "app/zyxapp"}, true},
 	"slots":   {[]string{"zyxslot"}, false},
-	"message": {[]string{"it needs zyxslot.", "it waits for zyxapp."}, false},
+	"message": {[]string{"it needs token zyxslot.", "it waits for application zyxapp."}, false},
 	"conceal": {[]string{"zyxslot", "slot zyxslot", "zyxapp", "zyxid"}, false}, // one of them, in any way
 	"view":    {}, "own": {}, "harmless": {}, "socket": {}, "opaque": {}, "exempt": {},
 }

@@ -147,8 +147,8 @@ func detailedView(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, no
 
 func viewApproval(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
-		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
-		Owned: s.AskedBy(a, actor, node)}
+		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: s.ResultFor(a, actor),
+		Repeats: a.Repeats(), Owned: s.AskedBy(a, actor, node)}
 	v.Mine = v.Owned && a.Asker.Token == actor.Token
 	if v.Repeats { // its detail and keys describe it
 		v.Exactly = ""

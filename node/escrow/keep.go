@@ -170,7 +170,7 @@ func (e *Escrow) Drop(ctx context.Context, actor fsm.Actor, name string) error {
 // master escrow key.
 func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
-		return acts.Refusing(err)
+		return acts.Refusing(e.h.State().ConcealRefusal(err, actor))
 	}
 
 	kind := e.h.State().KeyKind(slot, fingerprint)

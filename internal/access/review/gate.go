@@ -98,7 +98,7 @@ func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison,
 	c = comparison{now: time.Now(), peers: g.Peers}
 	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
 	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
-	return c, err
+	return c, s.ConcealRefusal(err, actor)
 }
 
 type stopped struct{ review Review }

@@ -8,7 +8,8 @@ import (
 )
 
 // The refusal of a command is written to the audit log, and so must be the same on all nodes. This file builds refusals from codes and
-// values, and turns them into sentences. refusals_table.go has the texts.
+// values, and turns them into sentences. refusals_table.go has the texts, and refusals_conceal.go the types of values that can name
+// something in an isolated slot.
 
 // A refusal is a reason for which apply refuses a command, with its kind of error and its message.
 //

@@ -92,6 +92,11 @@ func (s *State) hiding(labels []string) *State {
 	maps.DeleteFunc(v.Keys, func(label string, _ map[string]Inventory) bool { return h.Slot(label) })
 	v.view = &viewOf{s, h}
 	v.Audit = v.shownEntries(s.Audit)
+	for id, a := range v.Approvals {
+		if a.Reason != "" {
+			v.Approvals = with(v.Approvals, id, concealer{s, h}.request(a))
+		}
+	}
 	return &v
 }
 

@@ -19,6 +19,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 	}
 
 	h := s.Hidden()
+	c := concealer{s.Whole(), h}
 	shown := s.shownLegacyEntries(all[:legacy])
 	var none List[string]
 	visible := map[List[string]]List[string]{} // cache: few different lists occur
@@ -44,7 +45,7 @@ func (s *State) shownEntries(all []Entry) []Entry {
 		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
 		case slots != e.Slots, // the people of the visible slots must see what was done with them
-			h.Mentions(e.Values), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
+			c.reveals(e), failed && slots == none, e.Act == NoteForwarded, e.Act == NoteForged: // errors and paths can name anything
 			e = s.withhold(e, slots, "")
 		case failed || noun != "slot":
 			e.Detail = h.Redact(e.Detail)

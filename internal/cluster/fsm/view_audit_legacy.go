@@ -16,6 +16,7 @@ var creatingActs = map[string]string{
 // shownLegacyEntries returns the entries without a Scope that the view s shows.
 func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 	h := s.Hidden()
+	c := concealer{s.Whole(), h}
 	// The first pass collects what the texts reveal. created has the objects whose slot is known from the entry that created them. hidden
 	// has the objects and the IDs of acts of which some entry mentions something hidden.
 	created := map[string]bool{}
@@ -57,6 +58,11 @@ func (s *State) shownLegacyEntries(all []Entry) (shown []Entry) {
 			e.Detail = "the details may name a key of an isolated slot"
 		}
 
+		if c.reveals(e) {
+			e.Detail = "the details may name something in an isolated slot"
+			e.Reason = ""
+			e.Values = ""
+		}
 		shown = append(shown, e)
 	}
 

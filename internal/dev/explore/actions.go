@@ -46,7 +46,7 @@ var actions []action
 func init() {
 	actions = slices.Concat(keyActions, programActions, clientActions, replicaActions, grantActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
-		custodianActions, cardActions, escrowActions, trialActions, returnActions(), restoreActions(), wholeActions())
+		custodianActions, cardActions, escrowActions, trialActions, sealingActions, returnActions(), restoreActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {
@@ -81,7 +81,13 @@ func (w *world) do(s step) error {
 	if len(targets) == 0 {
 		return errSkipped
 	}
+	if disturbs(s.action) {
+		w.reviews.disturbed++
+		defer func() { w.reviews.disturbed-- }()
+	}
+
 	w.note("# %s", s)
+	w.reviews.raced = len(targets) > 1
 	err := w.together(actionNamed(s.action), targets)
 	if w.ended || (err != nil && !refused(err)) {
 		return err
@@ -89,12 +95,15 @@ func (w *world) do(s step) error {
 	return cmp.Or(w.check(targets[0]), err)
 }
 
-// check waits until the cluster has settled after a step, and tries who has access.
+// check waits until the cluster has settled after a step, compares its effects with its dry runs, and tries who has access.
 func (w *world) check(t target) error {
 	if err := w.readmit(); err != nil {
 		return err
 	}
 	if err := w.settle(); err != nil {
+		return err
+	}
+	if err := w.checkReviews(t); err != nil {
 		return err
 	}
 	return w.checkAccess(t)

@@ -20,10 +20,7 @@ var clientActions = []action{
 	{name: "client-create", weight: 3, takes: aSlot | aNumber, hows: []string{"", "", "", symmetric, symmetric, frozen},
 		when: func(w *world, t target) bool { return w.serves(t.slot) && w.fewKeys() },
 		run:  func(w *world, t target) error { return w.clientCreate(t, newKey(t, cmp.Or(t.how, plain))) }},
-	{name: "client-create-sealed", weight: 1, takes: aSlot | aNumber, run: (*world).clientCreateSealed,
-		when: func(w *world, t target) bool {
-			return w.serves(t.slot) && w.fewKeys() && w.slots[t.slot].sync == "automatic"
-		}},
+	{name: "client-create-sealed", weight: 1, takes: aSlot | aNumber, when: mayAskForSealing, run: (*world).clientCreateSealed},
 	{name: "client-share-label", weight: 5, takes: aKey | aNumber, run: (*world).clientShareLabel,
 		when: func(w *world, t target) bool {
 			return clientSees(w, t) && t.k.alias == "" && t.k.kind != symmetric && w.fewKeys()
@@ -134,23 +131,6 @@ func (w *world) clientCreate(t target, k *key) error {
 		_, err = w.asClient(t, "key.freeze", call{Do: freeze, ID: unhex(k.id)})
 	}
 	return err
-}
-
-// clientCreateSealed asks for a key that is not extractable, with the right to have it sealed.
-func (w *world) clientCreateSealed(t target) error {
-	if err := w.enroll(t); err != nil {
-		return err
-	}
-	if _, err := w.change(w.first(), "signing.change", "", "signing", "change", t.caller(), "--rights", appRights+",non-extractable"); err != nil {
-		return err
-	}
-	k := newKey(t, plain)
-	k.sealAsked = true
-	defer func() { k.sealAsked = false }() // later steps may take the right away
-	if err := w.clientCreate(t, k); err != nil {
-		return err
-	}
-	return w.settle()
 }
 
 // clientShareLabel creates a key with the label of another, as Teleport does. A client that is limited to that label must not get it.

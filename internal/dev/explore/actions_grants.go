@@ -186,7 +186,7 @@ func (w *world) requestGrant(t target) error {
 
 	c, exists := w.clients[t.client]
 	_, args := w.granting(t.client, w.termsOf(t))
-	out, err := w.typed(t.m, "", args...)
+	out, err := w.request(t.m, args...)
 	if err == nil {
 		c.terms = w.termsOf(t)
 	} else if requests, failed := w.newRequests(t.m); failed != nil || len(requests) == 0 {

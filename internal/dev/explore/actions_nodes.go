@@ -181,7 +181,7 @@ func (w *world) removeNode(t target) error {
 	if err := w.checkPreview(t.m); err != nil {
 		return err
 	}
-	if _, err := w.change(w.other(t.m), "node.remove", "", "cluster", "remove", t.node, t.m.giveUp()); err != nil {
+	if _, err := w.change(w.other(t.m), "node.remove", "", w.program.nodesNoun(), "remove", t.node, t.m.giveUp()); err != nil {
 		return err
 	}
 	return w.afterRemoval(t.m)
@@ -190,7 +190,7 @@ func (w *world) removeNode(t target) error {
 // declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
 func (w *world) declareStolen(t target) error {
 	m := w.other(t.m)
-	if _, err := w.change(m, "node.remove", "", "cluster", "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
+	if _, err := w.change(m, "node.remove", "", w.program.nodesNoun(), "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
 		return err
 	}
 
@@ -235,7 +235,7 @@ func (w *world) replaceNode(t target) error {
 		}
 	}
 
-	out, err := w.change(w.other(t.m), "node.remove", "", "cluster", "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
+	out, err := w.change(w.other(t.m), "node.remove", "", w.program.nodesNoun(), "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
 	if err != nil {
 		return err
 	}

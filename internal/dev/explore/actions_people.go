@@ -135,7 +135,7 @@ func (w *world) removePolicy(t target) error {
 
 // requestDestruction leaves its request waiting, so that other steps come before the approval.
 func (w *world) requestDestruction(t target) error {
-	_, err := w.typed(t.m, "", "keys", "destroy", t.slot, t.k.fingerprint[:16], "--confirm", w.listedLabel(t.k))
+	_, err := w.request(t.m, "keys", "destroy", t.slot, t.k.fingerprint[:16], "--confirm", w.listedLabel(t.k))
 	if err == nil {
 		return w.broken(settingsDiffer, "%s was destroyed without the approval that a policy requires", t.k)
 	}

@@ -166,7 +166,14 @@ func (w *world) sealSlot(t target) error {
 	if t.how == "backup" {
 		flags = append(flags, "--backup-first")
 	}
-	return w.setSlot(t, s, "slot.sync", "policy", flags...)
+	if err := w.setSlot(t, s, "slot.sync", "policy", flags...); err != nil {
+		return err
+	}
+
+	log := w.reviews
+	log.sealOrders[t.slot] = log.sealOrders[t.slot] || log.recent.orderSealing()
+	log.unsavedOK[t.slot] = log.unsavedOK[t.slot] || t.how != "backup"
+	return nil
 }
 
 func (w *world) setSync(t target) error {

@@ -23,7 +23,7 @@ var unexplored = map[string]string{
 	"The record has no other clusters": "AddTrust RemoveTrust",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
-		"ChangeModule SetProtection Unseal Reload RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+		"ChangeModule SetProtection Unseal RenewIdentity EnterAdminCode TryCode ChangeSettings TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
 	"It is for more than 100,000 audit entries":                "ImportAuditFile AcceptAuditGap",
 	"It is for thousands of destroyed keys":                    "ForgetDestroyedKeys",
 	"It has an effect only after hours":                        "SetBackupPlan SetRotation",
@@ -95,9 +95,9 @@ func TestStepsAreText(t *testing.T) {
 	}
 }
 
-// The histories in testdata/restores run only in make explore, so nothing else would notice that one names an unknown action.
-func TestRestoreHistoriesAreValid(t *testing.T) {
-	paths, _ := filepath.Glob("testdata/restores/*.history")
+// The histories in the directories below testdata run only in make explore, so nothing else would notice that one names an unknown action.
+func TestFurtherHistoriesAreValid(t *testing.T) {
+	paths, _ := filepath.Glob("testdata/*/*.history")
 	if len(paths) == 0 {
 		t.Fatal("there are none")
 	}

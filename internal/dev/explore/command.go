@@ -80,16 +80,11 @@ func (w *world) typed(m *machine, input string, args ...string) (string, error) 
 	return out, err
 }
 
-// triedFirst are the commands that get a dry run before the real one. The record ignores the dry run, so any effect that it has is a
-// finding.
-var triedFirst = []string{"slots mode", "slots deactivate", "slots remove", "slots custodians", "keys destroy", "keys rename", "escrow add", "nodes remove"}
-
-// change runs a command that changes something, with the approvals that policies require. If act is given, the audit log must have it once.
+// change runs a command that changes something, after its dry run, and with the approvals that policies require. If act is given, the
+// audit log must have it once.
 func (w *world) change(m *machine, act, input string, args ...string) (string, error) {
-	if w.turn == nil && len(args) > 1 && slices.Contains(triedFirst, args[0]+" "+args[1]) {
-		if _, err := w.typed(m, input, append(slices.Clone(args), "--dry-run")...); err != nil && !refused(err) {
-			return "", err
-		}
+	if err := w.review(m, input, args); err != nil {
+		return "", err
 	}
 	return w.withApprovals(m, act, func() (string, error) {
 		return w.accepting(args, func(args []string) (string, error) { return w.typed(m, input, args...) })

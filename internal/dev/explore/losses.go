@@ -31,6 +31,7 @@ func (w *world) accepting(args []string, command func(args []string) (string, er
 		return out, err
 	}
 	w.named += " " + err.Error()
+	w.reviews.accepted = true
 	return command(append(slices.Clone(args), "--accept-loss", id[1]))
 }
 

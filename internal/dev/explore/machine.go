@@ -87,7 +87,7 @@ data_dir = "%[2]s/data"
 socket = "%[2]s/socket"
 codes_dir = "%[2]s/codes"
 restart_dir = ""
-allowed_addresses = ["127.0.0.1", %[7]q]
+allowed_addresses = ["127.0.0.1", %[6]q]
 [peer]
 listen = %[3]q
 [webconf]
@@ -96,9 +96,11 @@ listen = %[4]q
 name = "softhsm"
 path = %[5]q
 env = { SOFTHSM2_CONF = "%[2]s/softhsm2.conf" }
-[[backup]]
+`
+
+const destination = `[[backup]]
 name = "nas"
-directory = %[6]q
+directory = %q
 other_machine = true
 `
 
@@ -142,7 +144,10 @@ func (w *world) newMachine(name string) (*machine, error) {
 }
 
 func (w *world) configure(m *machine) error {
-	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.nas, w.share())
+	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.share())
+	if !w.withoutNAS {
+		text = fmt.Appendf(text, destination, w.nas)
+	}
 	return os.WriteFile(m.path("keyferry.toml"), text, 0o600)
 }
 

@@ -29,7 +29,8 @@ var themes = [][]string{
 		"stop-node", "replace-recovery-code use-card", "force-lagging-node start-node", "finish-checklist drill return-node", "return-node remove-slot",
 	},
 	{ // sealing
-		"seal-slot", "certify rename-key remove-key", "accept-key", "delete-backups delete-backups replace-recovery-code use-card", "create-key restore-key",
+		"seal-slot seal-slot swap-destination stop-node", "certify rename-key remove-key client-create-sealed", "accept-key replace-node",
+		"delete-backups delete-backups replace-recovery-code use-card", "create-key restore-key",
 	},
 	{ // escrow
 		"create-master", "escrow-key", "destroy-key program-delete-everywhere", "remove-escrow remove-master remove-key remove-slot recover-key",

@@ -44,6 +44,7 @@ type program struct {
 	carries bool
 
 	spares  bool // its key domains have spare codes
+	reviews bool // its risky commands have dry runs
 	presets bool // it proposes the settings of a slot
 	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
 
@@ -59,10 +60,21 @@ func loadProgram(path string) (program, error) {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
-	return program{path, string(help), strings.Contains(string(slots), "\n  isolation "), knows("repair", "--dry-run"), knows("slots", "create", "--domain"),
-		strings.Contains(string(slots), "\n  restore-code "), knows("domains", "relock", "--spare"), knows("slots", "create", "--for=servers"),
-		knows("keys", "crl", "revoke", "--sign"), knows("cluster", "restore", "--stop"), knows("cluster", "restore", "--rehearsal"),
-		hasClockConstant(path)}, nil
+	return program{
+		path:      path,
+		keysHelp:  string(help),
+		isolates:  strings.Contains(string(slots), "\n  isolation "),
+		repairs:   knows("repair", "--dry-run"),
+		domains:   knows("slots", "create", "--domain"),
+		carries:   strings.Contains(string(slots), "\n  restore-code "),
+		spares:    knows("domains", "relock", "--spare"),
+		reviews:   knows("people", "roles", "--dry-run"),
+		presets:   knows("slots", "create", "--for=servers"),
+		merges:    knows("keys", "crl", "revoke", "--sign"),
+		guides:    knows("cluster", "restore", "--stop"),
+		rehearses: knows("cluster", "restore", "--rehearsal"),
+		clock:     hasClockConstant(path),
+	}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
@@ -70,6 +82,14 @@ func (p program) has(command string) bool { return strings.Contains(p.keysHelp, 
 
 // hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
 func (p program) hasSecrets() bool { return p.has("purpose") }
+
+// nodesNoun returns the first word of the commands that remove a node. Their earlier names have no dry run.
+func (p program) nodesNoun() string {
+	if p.reviews {
+		return "nodes"
+	}
+	return "cluster"
+}
 
 // beside returns the path of another file of the same build, such as keyferry-client.
 func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
@@ -108,6 +128,9 @@ type world struct {
 	emptied map[string]bool     // the slots that have been without tokens
 	turn    *sync.Mutex         // guards the world while a step runs on several nodes
 
+	reviews    reviewLog
+	withoutNAS bool // the configuration of the nodes lacks the destination
+
 	credentials []*credential     // all that were ever issued
 	lists       map[int][]grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
 	approvers   []string          // the people who have approved a request since lists was read
@@ -139,7 +162,7 @@ type world struct {
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
 		crls: map[string]*crlRecord{}, issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
-		left: map[string]*machine{}, emptied: map[string]bool{},
+		left: map[string]*machine{}, emptied: map[string]bool{}, reviews: newReviewLog(),
 		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
@@ -192,7 +215,11 @@ func (w *world) setUp() error {
 			return err
 		}
 	}
-	return w.settle()
+
+	if err := w.settle(); err != nil {
+		return err
+	}
+	return w.checkReviews(target{}) // the first step is compared with this state
 }
 
 // deliverCodes registers the explorer as an application, so that Keyferry writes the codes of the slots into files. The explorer needs them
