@@ -48,6 +48,7 @@ func (t *gatekeeper) filter() {
 // pass gives a message to Raft's main loop. It limits a commit index to the entries that the message proves to be the leader's.
 // Raft would commit up to the end of this node's log, which may have entries of an earlier leader.
 func (t *gatekeeper) pass(rpc raft.RPC) {
+	t.cluster.sender.noteLeader(rpc.Command)
 	if q, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 		limited := *q // in memory, q is the sender's
 		limited.LeaderCommitIndex = min(q.LeaderCommitIndex, q.PrevLogEntry+uint64(len(q.Entries)))

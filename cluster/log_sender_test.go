@@ -52,6 +52,12 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 			t.Errorf("%s was told of %+v; want what it never sent, and what came twice", other.name, f)
 		}
 
+		for _, one := range f {
+			if one.Leader != leader.name {
+				t.Errorf("the leader was %s, and not %q", leader.name, one.Leader)
+			}
+		}
+
 		for _, n := range w.nodes {
 			if f := n.Forged(); len(f) != 0 {
 				t.Errorf("%s was told of %+v", n.name, f)
@@ -130,14 +136,14 @@ func TestNewNodeIsNoForger(t *testing.T) {
 		step{"node1", daemon1, &fsm.AdmitNode{Invite: samples.InviteHash(44), Node: testNode("node4")}})...)
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}, node: "node4", own: true}
 	for i, status := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
-		s.checkEntry(before, uint64(100+i), &fsm.LogEntry{Kind: "node.connect", Meta: fsm.Meta{Node: "node4"}, Command: &fsm.ConnectNode{Status: status}})
+		s.checkEntry(before, uint64(100+i), 1, &fsm.LogEntry{Kind: "node.connect", Meta: fsm.Meta{Node: "node4"}, Command: &fsm.ConnectNode{Status: status}})
 	}
 
 	if len(s.forged) != 0 {
 		t.Errorf("%+v", s.forged)
 	}
 
-	s.checkEntry(before, 102, &fsm.LogEntry{Kind: "app.put", Meta: fsm.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
+	s.checkEntry(before, 102, 1, &fsm.LogEntry{Kind: "app.put", Meta: fsm.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
 	if len(s.forged) != 1 {
 		t.Errorf("%+v", s.forged)
 	}

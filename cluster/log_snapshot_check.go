@@ -11,6 +11,6 @@ func (s *sender) checkSnapshot(old, copied *fsm.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(changed) > 0 && len(s.copies) < maxForged {
-		s.copies = append(s.copies, Forged{Index: copied.Index, Changed: changed})
+		s.copies = append(s.copies, Forged{Index: copied.Index, Changed: changed, Leader: s.lastLeader()})
 	}
 }

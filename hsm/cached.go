@@ -92,6 +92,9 @@ func (m *Module) Unnoticed() string {
 	if why := m.cache.staleReason.Load(); why != nil {
 		return *why
 	}
+	if m.caching() == oneProcess {
+		return oneProcessAdvice
+	}
 	if m.caching() == cachesOnCard && m.Profile().Family != FamilySmartCardHSM {
 		return cardAdvice
 	}
@@ -99,6 +102,9 @@ func (m *Module) Unnoticed() string {
 }
 
 const cardAdvice = "The module reads the card once. After another program has changed keys, " + restartAdvice + "."
+
+const oneProcessAdvice = "Only one process may use a token of this module, which overwrites the token when it ends. " +
+	"A second program would erase keys. Let programs use the keys through a PKCS#11 client of Keyferry."
 
 const restartAdvice = "deactivate the slot and enter its authentication code again, or restart Keyferry"
 
@@ -117,7 +123,7 @@ type comparison struct {
 func (c comparison) due(next comparison, s *objectSource, kind caching, asked bool) bool {
 	since := time.Since(c.ended)
 	switch {
-	case kind == neverCaches, kind == cachesOnCard, len(next.open) == 0:
+	case kind == neverCaches, kind == oneProcess, kind == cachesOnCard, len(next.open) == 0:
 		return false
 	case next.written.IsZero() && kind == mayCache: // without a database, only the clock decides
 		return asked || since >= max(c.rest, unknownPause)

@@ -150,6 +150,8 @@ func (p *Probe) addCacheFinding(add func(string, string, ...string)) {
 	switch p.profile.cache {
 	case neverCaches:
 		add(what, answer, why)
+	case oneProcess:
+		add(what, Fails, oneProcessAdvice)
 	case caches:
 		add(what, answer, why, "The module caches its objects. Keyferry checks them in a second process, and restarts the module when they have changed.")
 	case cachesOnCard:

@@ -131,6 +131,7 @@ type caching int
 const (
 	mayCache caching = iota
 	neverCaches
+	oneProcess // it reads its token when it is loaded and overwrites it when it ends, so no other program may use that
 	caches
 	cachesOnCard // and a second process could end the card's login, so none is started
 )

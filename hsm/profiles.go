@@ -171,6 +171,11 @@ var profiles = []Profile{
 		Quirks: Quirks{Copies: true},
 		Source: "tested with the soft token of version 3.27", keywords: []string{"opencryptoki"},
 	},
+	{
+		Maker:  Maker{Name: "wolfPKCS11", Guide: "other-devices"},
+		Source: "the source of wolfPKCS11, and a single trial with version 2.1", keywords: []string{"wolfpkcs11"},
+		cache: oneProcess,
+	},
 }
 
 // Return values that profiles have advice for.

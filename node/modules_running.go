@@ -21,7 +21,7 @@ func newRegistry(n *Node) *modules.Registry {
 
 // Libraries returns the libraries that can be registered as modules on this node.
 func (n *Node) Libraries() []libraries.Library {
-	return libraries.Find(n.cfg.Libraries, n.cfg.LibraryOwner)
+	return libraries.Find(n.currentConfig().Libraries, n.cfg.LibraryOwner)
 }
 
 func (n *Node) moduleConfig(m ModuleConfig) hsm.Config {

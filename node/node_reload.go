@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"reflect"
 	"strings"
 	"sync"
 	"time"
@@ -27,12 +28,17 @@ type reloadable struct {
 	last Reloaded
 }
 
-// Reconfigure takes the destinations of backups, the ways to restart applications, Allowed, Audit, Cards and RefuseForwarded from cfg.
+// Reconfigure takes the destinations of backups, the ways to restart applications, Allowed, Audit, Cards, Libraries and RefuseForwarded from cfg.
 func (n *Node) Reconfigure(cfg Config) {
 	n.reloadable.mu.Lock()
+	libraries := n.reloadable.cfg.Libraries
 	n.reloadable.cfg = cfg
 	n.reloadable.mu.Unlock()
 	n.applyConfig()
+
+	if m, err := n.Member(); err == nil && !reflect.DeepEqual(libraries, cfg.Libraries) {
+		m.Modules.LibrariesChanged()
+	}
 }
 
 // applyConfig gives the current configuration to the parts of the node, with the destinations and recipients that people have added.

@@ -145,10 +145,7 @@ func (n *deviceNode) calm(unsolved ...string) {
 	n.t.Helper()
 	var others []situation.Problem
 	if !await.Within(2*time.Minute, func() bool {
-		others = slices.DeleteFunc(n.problems(), func(p situation.Problem) bool {
-			ownersKeys := n.device != nil && p.Kind == "objects_unsupported" && p.Severity == situation.Info // they are in no backup
-			return ownersKeys || slices.Contains(unsolved, p.Kind)
-		})
+		others = slices.DeleteFunc(n.problems(), func(p situation.Problem) bool { return slices.Contains(unsolved, p.Kind) })
 		return len(others) == 0
 	}) {
 		n.t.Errorf("false alerts on %s: %+v", n.name, others)

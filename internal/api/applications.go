@@ -52,6 +52,8 @@ type PutApplicationRequest struct {
 	ApplicationRef
 	fsm.App
 	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
+
+	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is replaced.
 }
 
 // RemoveApplication removes an application from Keyferry. The program itself is not changed.

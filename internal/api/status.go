@@ -60,6 +60,7 @@ type NodeStatus struct {
 	Answers bool       `json:"answers"`                  // Whether it is online.
 	Runs    bool       `json:"runs,omitempty"`           // Whether its daemon is known to run. If it is not online, a problem says why.
 	WebConf string     `json:"webconf"`                  // The URL of its WebConf.
+	Peer    string     `json:"peer,omitempty"`           // The host and port at which other nodes reach it.
 	Version string     `json:"version"`                  // The version of its program.
 	Older   bool       `json:"older,omitempty"`          // Whether it must be upgraded, because other nodes have a newer program.
 	Voter   bool       `json:"voter"`                    // Whether it has a vote.

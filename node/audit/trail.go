@@ -319,13 +319,18 @@ const maxVerified = 2000
 // reportForged raises an alert for what only a leader can have forged: commands in this node's name, and changes without an audit entry.
 func (t *Trail) reportForged(ctx context.Context) {
 	for _, f := range t.h.Cluster.Forged() {
-		detail := fmt.Sprintf("%s of %s at %s was recorded in the name of %s, which did not send it: a node that led the cluster may be compromised",
-			f.Kind, f.Actor, f.Time.UTC().Format(time.RFC3339), t.h.Name())
-		if f.Changed != nil {
-			detail = fmt.Sprintf("%s received a copy of the cluster's data with a change that the audit log does not contain: %s; "+
-				"a node that led the cluster may be compromised",
-				t.h.Name(), strings.Join(f.Changed, ", "))
+		suspect := "a node that led the cluster may be compromised"
+		if f.Leader != "" {
+			suspect = f.Leader + " led the cluster at that time, and may be compromised"
 		}
+
+		detail := fmt.Sprintf("%s of %s at %s was recorded in the name of %s, which did not send it: %s",
+			f.Kind, f.Actor, f.Time.UTC().Format(time.RFC3339), t.h.Name(), suspect)
+		if f.Changed != nil { // the list is last, because a long detail is cut
+			detail = fmt.Sprintf("%s: %s received a copy of the cluster's data with a change that the audit log does not contain: %s",
+				suspect, t.h.Name(), strings.Join(f.Changed, ", "))
+		}
+
 		t.h.Log.Error("the cluster's log or state was made up", "index", f.Index, "what", detail)
 		err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteForged, "node/"+t.h.Name(), fsm.Failed, detail)
 		if err == nil {

@@ -79,6 +79,13 @@ func (d *scanHistory) removed(slot string, missing []string, shown func(fp strin
 	return gone, again
 }
 
+// destroyed lets the next scan that lacks a key count it as gone.
+func (d *scanHistory) destroyed(slot, fingerprint string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.unseen[heldKey{slot, fingerprint}] = time.Now().Add(-goneAfter)
+}
+
 // early returns the new keys that are not reported yet, because their public keys may still come, and when to scan again.
 func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now time.Time) (early map[string]bool, again time.Time) {
 	d.mu.Lock()

@@ -91,6 +91,8 @@ func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, 
 	goal := reports.Goal(me, fp)
 	seen := h.Entry.Decode()
 	switch {
+	case s.rollback.outdated:
+		e = goal.First(seen)
 	case changing:
 		e = goal.Observe(c.Reached(seen, s.stores), seen)
 	case !listed:

@@ -4,6 +4,7 @@ package inventory
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -72,6 +73,7 @@ type slotScan struct {
 	formerly   formerFingerprints
 	ofDevice   deviceKeys
 	wipe       wipeWatch
+	rollback   rollbackWatch
 	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	under      bool            // the token exports keys only under the owner's wrapping key
@@ -267,6 +269,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	s.lost = err == nil && len(transport) == 0 && !objects.Incomplete && (s.receives || s.lost)
 	s.receives = len(transport) > 0
 	s.wipe.transports = transport
+	s.rollback.own, _ = ownKey(objects)
 	before := s.held
 
 	s.held = s.memo.Held(objects, s.protocol)
@@ -314,6 +317,10 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 		k.slots.LostReceiver(label)
 	}
 
+	if again.IsZero() {
+		again = k.markChanges(ctx, label, s, token)
+	}
+
 	ripe, err := k.reportKeyless(ctx, label, s)
 	again = retry.Soonest(again, ripe)
 	if err != nil {
@@ -332,7 +339,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
 		return now.Add(scanRetry), nil // the seat is not known yet
 	}
-	if err := k.loadChanges(label, s); err != nil {
+	if err := cmp.Or(k.loadChanges(label, s), k.checkRollback(state, label, s, token)); err != nil {
 		return again, err
 	}
 
@@ -380,6 +387,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	}
 
 	for _, r := range reports {
+		s.rollback.noteChanges(r, known)
 		if _, err := k.h.Cluster.Apply(ctx, r, k.h.Self()); err != nil {
 			return again, err
 		}

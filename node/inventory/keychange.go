@@ -69,7 +69,7 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		Last:     !h.Identified(), // a key without a verified identity is listed by its ID and label
 		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 
-	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
+	_, err = k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
 			return nil, acts.Refuse("the token of %s has the key %d times: first remove the extra copies with your own tools", k.h.Name(), len(keys))
 		}
@@ -88,6 +88,7 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		}
 		return []hsm.Changed{{}}, err
 	})
+	return err
 }
 
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
@@ -142,7 +143,27 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return err
 	}
 	defer done()
-	return k.changeOne(ctx, slot, remove, fingerprint, (*hsm.Token).DestroyKeys)
+	c, err := k.changeOne(ctx, slot, remove, fingerprint, (*hsm.Token).DestroyKeys)
+	if err != nil {
+		return err
+	}
+
+	k.ReportDestroyed(ctx, slot, map[string]hsm.Changed{fingerprint: c})
+	if c.Left != nil {
+		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)
+	}
+	return nil
+}
+
+// ReportDestroyed reports a token's content after this node has destroyed keys there. results are those of Change. Such keys count as
+// removed at once, without the second scan that a missing key otherwise needs.
+func (k *Keys) ReportDestroyed(ctx context.Context, slot string, results map[string]hsm.Changed) {
+	for fp, c := range results {
+		if c.Err == nil {
+			k.history.destroyed(slot, fp)
+		}
+	}
+	k.reportChange(ctx, slot)
 }
 
 // onlyHere says why the key on a node is its last copy.
@@ -171,9 +192,9 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 	return coverage.ListOf(alike) + ". This one counts as the last copy"
 }
 
-// changeOne applies f to one key on this node's token, as an act, and reports the token's new content.
+// changeOne applies f to one key on this node's token, as an act.
 func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerprint string,
-	f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) error {
+	f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) (hsm.Changed, error) {
 	results, err := k.Change(ctx, slot, act, []string{fingerprint}, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		changed, err := f(token, ctx, keys)
 		for _, c := range changed {
@@ -187,19 +208,14 @@ func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerp
 		return changed, err
 	})
 	if err != nil {
-		return err
+		return hsm.Changed{}, err
 	}
 
 	c, found := results[fingerprint]
 	if !found {
-		return acts.Refuse("the key is no longer on the token of %s", k.h.Name())
+		return c, acts.Refuse("the key is no longer on the token of %s", k.h.Name())
 	}
-
-	k.reportChange(ctx, slot)
-	if c.Left != nil {
-		return fmt.Errorf("the key was removed, but its public key or certificates are still there: %w", c.Left)
-	}
-	return nil
+	return c, nil
 }
 
 // reportChange reports a token's content after a change. It only logs a failure, because the change itself has succeeded.

@@ -121,19 +121,22 @@ func (k *markedSlot) covers(h fsm.Held) bool {
 	return true
 }
 
-// removing forgets the mark of a slot until done is called, so that a user's removal is not taken for a program's deletion,
+// removing forgets the keys of a slot's mark until done is called, so that a user's removal is not taken for a program's deletion,
 // even if the node stops in between.
 func (k *Keys) removing(slot string) (done func(), err error) {
 	s := k.lockScan(slot) // waits for a mark that is being written
 	defer s.scanMu.Unlock()
 	m := k.marks
-	if err := m.h.Store.Drop(store.Marks, slot); err != nil {
+	last, err := m.of(slot)
+	if err == nil {
+		err = m.forget(last, nil)
+	}
+	if err != nil {
 		return nil, err
 	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.known, slot)
 	m.removals[slot]++
 
 	return func() {
@@ -186,7 +189,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 		return again, err
 	}
 	if !m.follows(s, label) { // changes in the meantime are not tracked
-		return again, m.forgetAll(k)
+		return again, m.forget(k, nil)
 	}
 
 	known := s.Keys[label][m.h.Name()].Keys
@@ -214,22 +217,30 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 		return again, err
 	}
 
-	began := time.Now()
-	if began.Before(k.next) {
+	if time.Now().Before(k.next) {
 		return k.next, nil
 	}
 
-	written, err := m.write(ctx, label, token, k, known)
-	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
+	written, err := m.writePaced(ctx, label, token, k, known)
 	if err != nil {
-		k.next = time.Now().Add(time.Minute)
-		return k.next, err
+		return k.next, fmt.Errorf("deletions on the token cannot be followed: %w", err)
 	}
 	if !written {
 		return k.next, nil
 	}
 	k.seen = known
 	return again, nil
+}
+
+// writePaced calls write, and sets the earliest time for the next mark.
+func (m *marks) writePaced(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known map[string]fsm.Held) (written bool, err error) {
+	began := time.Now()
+	written, err = m.write(ctx, label, token, k, known)
+	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
+	if err != nil {
+		k.next = time.Now().Add(time.Minute)
+	}
+	return written, err
 }
 
 // forget drops removed keys from a mark. A key that comes back needs a new mark: the token may be restored from a copy that
@@ -244,18 +255,6 @@ func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 		return err
 	}
 	k.set(left)
-	return nil
-}
-
-// forgetAll deletes the stored mark of a slot.
-func (m *marks) forgetAll(k *markedSlot) error {
-	if k.Slot == "" {
-		return nil
-	}
-	if err := m.h.Store.Drop(store.Marks, k.Slot); err != nil {
-		return err
-	}
-	k.set(mark{})
 	return nil
 }
 
@@ -289,7 +288,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 
 	k.set(next)
 	if err := token.Rename(ctx, own, own.ID, next.Next); err != nil {
-		return false, fmt.Errorf("deletions on the token cannot be followed, because the HSM does not keep a new label on Keyferry's own key there: %w", err)
+		return false, fmt.Errorf("the HSM does not keep a new label on Keyferry's own key there: %w", err)
 	}
 
 	after, err := token.Objects(ctx, 0, true)
@@ -297,7 +296,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, err
 	}
 	if own, found = ownKey(after); !found || own.Label != next.Next {
-		return false, errors.New("deletions on the token cannot be followed, because the HSM does not keep a new label on Keyferry's own key there")
+		return false, errors.New("the HSM does not keep a new label on Keyferry's own key there")
 	}
 
 	protocol := m.h.State().Protocol()

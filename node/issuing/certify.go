@@ -62,7 +62,15 @@ func (i *Issuing) Certify(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return Plan{}, err
 	}
 
+	if len(h.chain) == 0 { // so that two nodes do not both give the key its first certificate
+		act.Reserves = []string{keyforms.Claim(fingerprint)}
+	}
+
 	return d.plan(), i.change(ctx, slot, "a certificate was created", act, func(ctx context.Context) error {
+		if err := i.checkReplaces(h, o.Replaces); err != nil { // again, because another node may have finished meanwhile
+			return err
+		}
+
 		chain, err := d.sign()
 		if err != nil {
 			return err

@@ -86,6 +86,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		return err
 	}
 
+	y.around.Keys.ReportDestroyed(ctx, label, results) // first, so that no key is listed once its order counts as carried out
 	var errs []error
 	for _, fp := range prints {
 		c, found := results[fp]

@@ -41,7 +41,7 @@ func putApplication(c *call, q api.PutApplicationRequest) (fsm.App, error) {
 	app := q.App
 	app.Name = q.Application
 	var replaces *uint64
-	if q.Version != 0 {
+	if q.Version != 0 || q.OnlyNew {
 		replaces = &q.Version
 	}
 	err := c.m.Apps.Put(c.ctx, c.actor, app, replaces)

@@ -29,7 +29,7 @@ const (
 	orderOverhead = 1 << 10 // more than the rest of an order
 
 	maxClaims = 16
-	// claimLife limits how long an act keeps its claims. The act of a node that has crashed ends only when that node is back.
+	// claimLife limits how long an act keeps its claims, unless keepsNames applies. The act of a node that has crashed ends only when that node is back.
 	claimLife = 2 * time.Minute
 	// abandonWithin limits how long after its start an act can abandon the key that it has created.
 	abandonWithin = 15 * time.Minute
@@ -268,13 +268,30 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 
 // Claimed reports whether a running act in a slot holds any of the claims. See BeginAct.Claims.
 func (s *State) Claimed(slot string, claims []string, now time.Time) bool {
-	for _, act := range s.Acts {
-		if act.Object == "slot/"+slot && now.Sub(act.Started) < claimLife &&
-			slices.ContainsFunc(act.Claims.Items(), func(claim string) bool { return slices.Contains(claims, claim) }) {
-			return true
+	_, held := s.claimant(slot, claims, now)
+	return held
+}
+
+// claimant returns the first running act in a slot that holds any of the claims.
+func (s *State) claimant(slot string, claims []string, now time.Time) (Act, bool) {
+	for _, id := range sorted(s.Acts) {
+		act := s.Acts[id]
+		holds := act.Object == "slot/"+slot && (now.Sub(act.Started) < claimLife || s.keepsNames(act))
+		if holds && slices.ContainsFunc(act.Claims.Items(), func(claim string) bool { return slices.Contains(claims, claim) }) {
+			return act, true
 		}
 	}
-	return false
+	return Act{}, false
+}
+
+// protocolKeptNames is the first protocol in which keepsNames applies.
+const protocolKeptNames = 7
+
+// keepsNames reports whether an act holds its claims until it ends, however long that takes: its token may already have a key with those
+// names. A PKCS#11 client must be able to repeat its call on another node, so its claims expire.
+func (s *State) keepsNames(act Act) bool {
+	byPerson := act.Actor.Kind == ByAccount || act.Actor.Kind == ByConsole
+	return byPerson && slices.Contains([]string{keyCreate, keyImport, keyRename}, act.Act) && s.Protocol() >= protocolKeptNames
 }
 
 // claims returns all claims of the act, whether or not an approval covers them.
@@ -282,10 +299,18 @@ func (c *BeginAct) claims() []string { return slices.Concat(c.Claims.Items(), c.
 
 // claim refuses an act if another one already holds one of its claims.
 func (c *BeginAct) claim(s *State, m Meta) error {
-	if claims := c.claims(); len(claims) > 0 && s.Claimed(c.Slot, claims, m.Time) {
-		return refuse("claimed", c.Slot)
+	claims := c.claims()
+	if len(claims) == 0 {
+		return nil
 	}
-	return nil
+
+	switch other, held := s.claimant(c.Slot, claims, m.Time); {
+	case !held:
+		return nil
+	case m.Time.Sub(other.Started) >= claimLife:
+		return refuse("name-reserved", other.Node, c.Slot)
+	}
+	return refuse("claimed", c.Slot)
 }
 
 func checkClaims(claims []string) error {

@@ -149,3 +149,22 @@ func TestReservesNeedNoApproval(t *testing.T) {
 		t.Errorf("hash = %q, %v; want %q", after, err, before)
 	}
 }
+
+// A node that is slow or cut off may have a key with the reserved name, so only the end of its act frees that.
+func TestNamesStayReserved(t *testing.T) {
+	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
+	s = play(t, s,
+		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
+		step{"node1", anna, keysAct("slow", keyCreate, "name")},
+		step{"node1", anna, keysAct("change", certificateChange, "key")})
+	s.Index += 3600 // seconds
+
+	again := step{"node2", anna, keysAct("again", keyCreate, "name")}
+	if _, err := try(t, s, again); err == nil || AsError(err).Reason != "name-reserved" {
+		t.Errorf("an hour later: %v", err)
+	}
+
+	s = play(t, s, step{"node2", anna, keysAct("other", certificateChange, "key")})
+	play(t, s, step{"node1", daemon1, &EndAct{ID: "slow", Result: Failed}}, again)
+}

@@ -123,6 +123,9 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 		c.Lacks = append(c.Lacks, "No slot: "+listNodes(without))
 	}
 	c.Notes = notes(k)
+	if _, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
+		c.Notes = append(c.Notes, "Being destroyed")
+	}
 	return c
 }
 

@@ -52,7 +52,7 @@ type File struct {
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
 	Metrics     *Metrics     `toml:"metrics,omitempty" reload:"true" comment:"metrics for Prometheus; off if missing"`
 	Modules     []Module     `toml:"module" comment:"a PKCS#11 module of this node; at least one is required"`
-	Libraries   []Library    `toml:"library,omitempty" comment:"a library that people may register as a module in WebConf, besides those in the usual places"`
+	Libraries   []Library    `toml:"library,omitempty" reload:"true" comment:"a library that people may register as a module in WebConf, besides those in the usual places"`
 	Cards       *Cards       `toml:"cards,omitempty" reload:"true" comment:"smart card readers on this node; off if missing"`
 	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true" comment:"a Kubernetes cluster in which applications may be restarted"`
 	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true" comment:"an address that is called to restart an application"`

@@ -30,16 +30,32 @@ func (w *world) drill(t target) error {
 	return w.checkLastDrill(t.m)
 }
 
+type drilledKey struct {
+	Slot, Fingerprint, Result string
+	OpenedOnly                bool `json:"opened_only"`
+}
+
 // runDrill runs a drill, and records it. It returns the results that the tokens of slots gave, by fingerprint.
 func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) {
 	out, failed := w.typed(m, w.code, append([]string{"backup", "drill", "-o", "json"}, args...)...)
 	var result struct {
-		Keys   []struct{ Slot, Fingerprint, Result string }
-		Tokens []struct{ Slot, Serial, Unproved string }
+		Verdict string
+		Keys    []drilledKey
+		Tokens  []struct{ Slot, Serial, Unproved string }
 	}
 	if json.Unmarshal([]byte(out), &result) == nil {
 		w.drilled = true
 		w.drillMissed = false
+	}
+
+	// A drill in which the admin token has stood in has done its job, and says with its exit status that this proves no restore.
+	if slices.ContainsFunc(result.Keys, func(k drilledKey) bool { return k.OpenedOnly }) {
+		if failed == nil {
+			return nil, w.broken(drillOverrated, "the command succeeds, although a key was opened only")
+		}
+		if refused(failed) && result.Verdict != "failed" {
+			failed = nil
+		}
 	}
 
 	inSlot := map[string]bool{}

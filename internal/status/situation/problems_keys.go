@@ -481,15 +481,9 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 	loose := 0
 	for _, slot := range v.Slots {
 		loose += slot.Loose
-		if slot.Unsupported > 0 {
-			p := objectsUnsupported.problem(v.Node, slot.Label).withLink(paths.SlotToken(slot.Label), "Show token").
-				withText("The token of slot %s on %s has %s that its module does not describe.", slot.Label, v.Node, words.Plural(slot.Unsupported, "object"))
-			if slot.OwnKeys {
-				p.Severity = Info
-				p.Remedy = ""
-				p = p.addRemedy("That is usual for the wrap keys and HMAC keys of a YubiHSM. They are in no backup of Keyferry: use the tools of the HSM.")
-			}
-			list = append(list, p)
+		if slot.Unsupported > 0 && !slot.OwnKeys { // the wrap keys of a YubiHSM belong there, so only the token's page counts them
+			list = append(list, objectsUnsupported.problem(v.Node, slot.Label).withLink(paths.SlotToken(slot.Label), "Show token").
+				withText("The token of slot %s on %s has %s that its module does not describe.", slot.Label, v.Node, words.Plural(slot.Unsupported, "object")))
 		}
 
 		if slot.Unnoticed != "" && slot.State == fsm.Active {

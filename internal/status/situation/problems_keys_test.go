@@ -38,7 +38,7 @@ func TestGapThatNoCopyCloses(t *testing.T) {
 func TestUnsupportedObjects(t *testing.T) {
 	v := Situation{Node: "node1", Slots: []slots.View{{Label: "ca", Unsupported: 2}, {Label: "plain"}, {Label: "yubihsm", Unsupported: 1, OwnKeys: true}}}
 	list := v.inventoryProblems()
-	if len(list) != 2 || list[0].Severity != Warn || !strings.Contains(list[0].Text, "2 objects") || list[1].Severity != Info {
+	if len(list) != 1 || list[0].Severity != Warn || !strings.Contains(list[0].Text, "2 objects") {
 		t.Errorf("%+v", list)
 	}
 }

@@ -37,6 +37,7 @@ type KeyTable[Row any] struct {
 	Choices      []base.Choice // to filter by
 	Summary      coverage.Summary
 	Picks        bool // some rows can be selected, to accept them
+	Accepted     int  // in a list of gaps: the further keys that some node lacks, and that are accepted
 }
 
 // A keyRowStart holds the first cells of a row.
@@ -44,6 +45,7 @@ type keyRowStart struct {
 	*coverage.KeyCoverage
 	Copies keylist.Copies
 	Pick   *keyCheckbox // nil if the table has no such column
+	Apart  string       // tells the key from others of its slot that have its label; empty if there are none
 }
 
 // A keyCheckbox is the checkbox of a row.
@@ -54,6 +56,11 @@ type keyCheckbox struct {
 
 // Filtered reports whether only some keys are shown.
 func (t KeyTable[Row]) Filtered() bool { return t.Filter != situation.KeyFilter{} }
+
+// AcceptedPath returns the address of the list with the keys that Accepted counts.
+func (t KeyTable[Row]) AcceptedPath() string {
+	return situation.KeyFilter{Slot: t.Filter.Slot, Show: "accepted"}.Path(t.Path)
+}
 
 func coverageFilter(c *base.Call) (situation.KeyFilter, error) {
 	return situation.NewKeyFilter(c.QueryParam("slot"), c.QueryParam("show"), c.QueryParam("node"), keylist.ParseQuery(c.QueryParam("text")).Text)
@@ -95,8 +102,10 @@ func newKeyTable[Row any](s *situation.Situation, r KeyRequest, keys keylist.Lis
 		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
 	}
 
+	t.Accepted = keylist.AcceptedGaps(s, r.Filter)
+	apart := keylist.Apart(s, shown.Rows)
 	t.List = listing.Map(shown, func(k keylist.Key) Row {
-		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
+		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage), Apart: apart[k.KeyCoverage]}
 		value := k.Key.Fingerprint + " " + k.Slot
 		if acceptable(k) {
 			start.Pick = &keyCheckbox{value, r.form.Has("key", value)}

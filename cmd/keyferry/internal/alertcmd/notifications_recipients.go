@@ -53,8 +53,9 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 --user, the bearer secret and the signing secret.`,
 		Example: `  keyferry notifications recipients create pki-team --to pki@example.com --from keyferry@example.com --smtp mail.example.com:587
   keyferry notifications recipients create chat --kind slack`,
-		Args: cobra.ExactArgs(1),
-		RunE: base.Call(a, api.PutRecipient, func(c *cobra.Command, args []string) (_ api.PutRecipientRequest, err error) {
+		Args:    cobra.ExactArgs(1),
+		PreRunE: a.Requires(api.PutRecipient.Operation),
+		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.Recipient = args[0]
 			q.Approvals = new(!noApprovals)
 			q.Issuers, q.Version, err = shared.Read(c)
@@ -69,10 +70,17 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 				}
 			}
 
-			return q, err
-		}, func(r fsm.Recipient, row func(...any)) {
-			row(fmt.Sprintf(`The recipient %s is saved. Test it with "keyferry notifications test %[1]s".`, r.Name))
-		}),
+			if err != nil {
+				return err
+			}
+
+			return a.Ensure(c, func() (*base.Existing, error) { return existingRecipient(c.Context(), a, q) }, func() error {
+				r, err := api.PutRecipient.Call(c.Context(), a.Client(), q)
+				return a.Show(r, err, func(row func(...any)) {
+					row(fmt.Sprintf(`The recipient %s is saved. Test it with "keyferry notifications test %[1]s".`, r.Name))
+				})
+			})
+		},
 	})
 
 	f := c.Flags()
@@ -88,5 +96,5 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 	f.BoolVar(&noApprovals, "no-approvals", false, "do not send requests that wait for approval")
 	f.BoolVar(&q.KeyLabels, "key-labels", false, "let messages contain the labels of keys")
 	shared.AddFlags(c)
-	return c
+	return base.AddIfNotExistsFlag(c)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
@@ -23,6 +24,8 @@ type statusOutput struct {
 	Fingerprint string          `json:"fingerprint"`
 	Leader      string          `json:"leader"`
 	Role        string          `json:"role"`
+
+	Elsewhere []situation.Problem `json:"problems_of_other_nodes"` // those that only other nodes can detect, such as a stopped module
 }
 
 // votesText says what the loss of a node means.
@@ -50,15 +53,46 @@ func StatusCommand(a *base.App) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			s, err := api.GetStatus.Call(c.Context(), a.Client(), api.None{})
-			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role}
-			if err := a.Show(out, err, func(row func(...any)) { statusTable(s, keysIfUnknown(c.Context(), a, s), row) }); err != nil || !check {
+			if err != nil {
+				return err
+			}
+
+			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role, problemsElsewhere(c.Context(), a, s)}
+			err = a.Print(out, func(row func(...any)) {
+				statusTable(s, keysIfUnknown(c.Context(), a, s), row)
+				for _, p := range out.Elsewhere {
+					row(base.SeverityWord(p)+" on "+p.Node, p.Text+" "+p.Remedy)
+				}
+			})
+			if err != nil || !check {
 				return err
 			}
 			return checkStatus(s)
 		},
 	}
-	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if this node reports a problem; \"keyferry alerts --check\" covers all nodes")
 	return c
+}
+
+// problemsElsewhere returns the problems that other nodes report of themselves, and that the status of this node lacks.
+func problemsElsewhere(ctx context.Context, a *base.App, s api.Status) []situation.Problem {
+	list := []situation.Problem{}
+	if len(s.Nodes) < 2 {
+		return list
+	}
+
+	alerts, err := api.ListAlerts.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		a.Note("Warning: the problems of other nodes cannot be listed: " + err.Error())
+	}
+
+	for _, p := range alerts {
+		known := slices.ContainsFunc(s.Problems, func(own situation.Problem) bool { return own.ID == p.ID })
+		if !known && p.Node != "" && p.Node != s.Node {
+			list = append(list, p)
+		}
+	}
+	return list
 }
 
 // checkStatus fails unless the node is a member without problems. Notes do not count.

@@ -76,6 +76,10 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 	c.Flags().BoolVar(&again, "again", false, "enter the current recovery code, to prove it or to confirm a new owner")
 	c.Flags().BoolVar(&replace, "replace", false, "create another recovery code for future backups")
 	c.MarkFlagsMutuallyExclusive("again", "replace")
+	a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
+		return existingRecoveryCode(c.Context(), a)
+	})
+	c.MarkFlagsMutuallyExclusive("again", base.IfNotExistsFlag)
 	return c
 }
 

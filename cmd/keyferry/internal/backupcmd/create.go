@@ -1,12 +1,14 @@
 package backupcmd
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
 
@@ -22,7 +24,7 @@ file is replaced only if the new one has all its keys.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if file != "" {
-				return backupTo(c.Context(), a, file)
+				return backupTo(a, c, file)
 			}
 
 			n, err := api.CreateBackup.Call(c.Context(), a.Client(), api.None{})
@@ -30,8 +32,10 @@ file is replaced only if the new one has all its keys.`,
 				return err
 			}
 
+			var failed []string
 			for _, r := range n.Runs {
 				if r.Error != "" {
+					failed = append(failed, r.Target)
 					fmt.Fprintf(a.Err, "%s: %s\n", r.Target, r.Error)
 					continue
 				}
@@ -40,17 +44,29 @@ file is replaced only if the new one has all its keys.`,
 
 			a.Result = n
 			printLeftOut(a, n.LeftOut)
-			return nil
+			if len(failed) > 0 {
+				err = a.Found(c, "the backup was not stored in %s", text.And(failed))
+			}
+			return errors.Join(err, lackingKeys(a, c, n.LeftOut))
 		},
 	}
 
 	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`, or - for standard output")
 	a.OnNodes(c).MarkFlagsMutuallyExclusive("file", "node")
-	return c
+	return base.AddCheckFlag(c, "the backup lacks keys, cannot be restored, or is not in each destination")
 }
 
 func printLeftOut(a *base.App, list []backup.LeftOut) {
 	for _, l := range list {
 		fmt.Fprintf(a.Err, "Not in this backup: %s of slot %s: %s\n", words.KeysLeftOut(l), base.Printable(l.Slot), base.Printable(l.Why))
 	}
+}
+
+// lackingKeys warns if a backup lacks keys of its node.
+func lackingKeys(a *base.App, c *cobra.Command, list []backup.LeftOut) error {
+	if len(list) == 0 {
+		return nil
+	}
+	lacking := base.Each(list, func(l backup.LeftOut) string { return words.KeysLeftOut(l) + " of slot " + l.Slot })
+	return a.Found(c, "the backup is incomplete: it lacks %s", text.And(lacking))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/spf13/cobra"
 )
 
 // A downloadedBackup is the JSON of "keyferry backup create --file".
@@ -25,7 +26,8 @@ type downloadedBackup struct {
 }
 
 // backupTo downloads a new backup to a file.
-func backupTo(ctx context.Context, a *base.App, file string) error {
+func backupTo(a *base.App, c *cobra.Command, file string) error {
+	ctx := c.Context()
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		return fmt.Errorf("%s is a directory: name a file in it", file)
 	}
@@ -46,9 +48,9 @@ func backupTo(ctx context.Context, a *base.App, file string) error {
 	a.Result = downloadedBackup{file, m.Node, m.Created, m.LeftOut}
 	printLeftOut(a, m.LeftOut)
 	if len(m.Vouch) == 0 {
-		fmt.Fprintf(a.Err, "%s: %v\n", file, errOwnerUnconfirmed)
+		return a.Found(c, "%s: %v", file, errOwnerUnconfirmed)
 	}
-	return nil
+	return lackingKeys(a, c, m.LeftOut)
 }
 
 // manifestOf verifies a backup, and returns its manifest.

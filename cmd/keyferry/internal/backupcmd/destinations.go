@@ -147,5 +147,7 @@ public key to authorize on the server. --replace creates a new one, unless you a
 	c.Flags().StringVar(&q.HostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
 	c.Flags().BoolVar(&q.KeepSecrets, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized")
 	shared.AddFlags(c)
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingDestination(a, c, args, q.DestinationSettings, &shared)
+	})
 }

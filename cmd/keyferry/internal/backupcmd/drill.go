@@ -35,8 +35,10 @@ only": the backup is intact, but their restore is not proved.
 
 Without FILE, the newest backup with keys is used that this node finds in its destinations.
 
-The exit status is 0 only if no key in the backup has failed. Keys that are not in the backup make
-the drill incomplete; they are listed with the reason, and with the backup that contains them.`,
+The exit status is 1 if a key in the backup has failed, and 3 if one was opened only. Keys that are not
+in the backup make the drill incomplete; they are listed with the reason, and with the backup that
+contains them. That is a warning, and so is a backup that could restore only keys, but not the whole
+cluster. With --check, the exit status is then 3 as well.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			spareFiles, err := readSpareFiles(sparePaths)
@@ -77,7 +79,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 				}
 			}
 
-			return awaitDrill(c.Context(), a, cl, begun.Job, result)
+			return awaitDrill(a, c, cl, begun.Job, result)
 		},
 	}
 
@@ -87,11 +89,12 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 	cards.AddModuleFlag(c)
 	addSpareFileFlag(c, &sparePaths)
 	c.Flags().StringVar(&result, "result-file", "", "write the signed result to this `file`, for \"keyferry sync verify\"")
-	return c
+	return base.AddCheckFlag(c, "the drill is incomplete, or has passed for keys only")
 }
 
 // awaitDrill waits for a drill and shows its result. If a key cannot be restored, the job fails but still has a result.
-func awaitDrill(ctx context.Context, a *base.App, cl *api.Client, job acts.Job, file string) error {
+func awaitDrill(a *base.App, c *cobra.Command, cl *api.Client, job acts.Job, file string) error {
+	ctx := c.Context()
 	job, failed := a.WaitForJob(ctx, cl, job)
 	drill := api.DrillRef{ID: strings.TrimPrefix(job.Object, "drill/")}
 	d, err := api.GetDrill.Call(ctx, cl, drill)
@@ -105,10 +108,11 @@ func awaitDrill(ctx context.Context, a *base.App, cl *api.Client, job acts.Job, 
 		}
 	}
 
-	if err := a.Print(d, func(row func(...any)) { base.DrillTable(d, row) }); err != nil {
-		return err
+	result, err := judgeDrill(ctx, cl, drill.ID, d)
+	if err := a.Show(result, err, func(row func(...any)) { base.DrillTable(d, row) }); err != nil || failed != nil {
+		return errors.Join(failed, err)
 	}
-	return failed
+	return result.finding(a, c)
 }
 
 // drillSource returns the named backup, or the best one for a drill. Without a destination, it warns of those that cannot be listed.

@@ -24,7 +24,7 @@ tokens have lost it, if several people approve.`,
 	}
 
 	named := base.FromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
-	c.AddCommand(escrowCreate(a), escrowRecover(a),
+	c.AddCommand(escrowCreate(a), escrowAdd(a), escrowRecover(a),
 		&cobra.Command{
 			Use:   "activate MASTERKEY",
 			Short: "Use another master escrow key of a slot for new keys",
@@ -42,22 +42,6 @@ its tokens need the highest security level that other slots have.`,
 				base.Call(a, api.SetEscrowSlot, base.FromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil)),
 		},
 		&cobra.Command{
-			Use:   "add SLOT KEY",
-			Short: "Keep an existing key in escrow",
-			Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
-that the key has now, and for the master escrow key that is active now. Where a policy protects keys from
-being destroyed, only a copy that has failed its check can be replaced.`,
-			Args: cobra.ExactArgs(2),
-			RunE: func(c *cobra.Command, args []string) error {
-				kept, err := api.EscrowKey.Call(c.Context(), a.Client(), base.KeyRef(args))
-				if err == nil {
-					a.Result = kept
-					a.WarnOfEscrow(c.Context(), args[0], args[1])
-				}
-				return a.Say(err, "The key "+args[1]+" is in escrow.")
-			},
-		},
-		&cobra.Command{
 			Use:   "remove KEY",
 			Short: "Remove a key from escrow",
 			Long:  "Delete the copy of a key in escrow. Its other copies stay. If it has none, you must confirm that loss.",
@@ -73,6 +57,28 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 		})
 
 	return c
+}
+
+func escrowAdd(a *base.App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "add SLOT KEY",
+		Short: "Keep an existing key in escrow",
+		Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
+that the key has now, and for the master escrow key that is active now. Where a policy protects keys from
+being destroyed, only a copy that has failed its check can be replaced.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			kept, err := api.EscrowKey.Call(c.Context(), a.Client(), base.KeyRef(args))
+			if err == nil {
+				a.Result = kept
+				a.WarnOfEscrow(c.Context(), args[0], args[1])
+			}
+			return a.Say(err, "The key "+args[1]+" is in escrow.")
+		},
+	}
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingEscrowCopy(c.Context(), a, base.KeyRef(args))
+	})
 }
 
 func escrowTable(v escrow.View, row func(...any)) {
@@ -112,5 +118,7 @@ and backed up like any key of its slot. The first one of a slot is active.`,
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.MarkFlagRequired("label")
 	c.Flags().BoolVar(&n.Active, "activate", false, "use it for new keys from now on")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingMasterKey(c.Context(), a, args[0], n.Label, n.Active)
+	})
 }

@@ -37,7 +37,8 @@ func backupVerify(a *base.App) *cobra.Command {
 cluster and no recovery code. With --owner, also verify that the node belongs to your cluster: give
 the owner certificate, and get it from someone you trust, not from where the backup came.
 
-The exit status is 0 only if nothing is wrong.`,
+The exit status is 1 if the file is damaged or cannot be restored. If it lacks keys of its node, such as
+those of a closed slot, the command warns, and with --check exits with status 3.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			v, err := verifyBackup(args[0], owner)
@@ -45,7 +46,7 @@ The exit status is 0 only if nothing is wrong.`,
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 
-			return a.Print(v, func(row func(...any)) {
+			err = a.Print(v, func(row func(...any)) {
 				row("Cluster", v.Cluster)
 				row("Created", v.Created.Format(time.RFC3339)+" by "+v.Node+", Keyferry "+v.Program)
 				for _, p := range v.Parts {
@@ -64,11 +65,15 @@ The exit status is 0 only if nothing is wrong.`,
 					row("", "compare it with the one of your cluster: anyone can create an owner certificate")
 				}
 			})
+			if err != nil {
+				return err
+			}
+			return lackingKeys(a, c, v.LeftOut)
 		},
 	}
 
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the owner certificate of the cluster")
-	return c
+	return base.AddCheckFlag(c, "the backup lacks keys")
 }
 
 func verifyBackup(path, owner string) (v backupVerification, err error) {

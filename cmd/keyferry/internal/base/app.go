@@ -28,7 +28,7 @@ type App struct {
 	Answered bool   // the command has written its result to standard output itself
 
 	Progress    *Progress         // nil unless progress is shown
-	entered     map[string][]byte // secrets by their prompt, while a command runs on several nodes
+	entered     map[string][]byte // secrets by their prompt, while a command may need them again
 	CurrentNode string            // the node whose turn it is, while a command runs on several
 
 	AdjustNode func(*node.Config) // set only by tests: see daemon.Options

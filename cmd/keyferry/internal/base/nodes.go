@@ -97,17 +97,13 @@ func hasToken(list []fsm.Slot, label, node string) bool {
 // runOnEach calls run for one node after the other, with the client of that node. Each code is asked for once.
 func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	own := a.Node
-	a.entered, a.Review.nodes = map[string][]byte{}, nodes
-	defer func() {
-		for _, secret := range a.entered {
-			clear(secret)
-		}
-		a.Node = own
-		a.entered = nil
-	}()
+	a.Review.nodes = nodes
+	defer a.keepSecrets()()
+	defer func() { a.Node = own }()
 
 	var results []NodeResult
 	var failed []string
+	status := ExitNo // as long as each error is the finding of a check
 	runOn := func(node string, run func() error) error {
 		a.Node = own
 		a.CurrentNode = node
@@ -128,6 +124,7 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 		if err != nil {
 			r.Error = err.Error()
 			failed = append(failed, node)
+			status = min(status, ExitStatus(err))
 			fmt.Fprintf(a.Err, "Error on %s: %s\n", node, Printable(r.Error))
 		}
 		results = append(results, r)
@@ -151,9 +148,21 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 
 	a.Result = results
 	if len(failed) > 0 {
-		return fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s", strings.Join(failed, ", "), strings.Join(failed, ","))
+		return WithStatus(status, fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s",
+			strings.Join(failed, ", "), strings.Join(failed, ",")))
 	}
 	return nil
+}
+
+// keepSecrets makes each prompt for a secret ask only once, until forget is called.
+func (a *App) keepSecrets() (forget func()) {
+	a.entered = map[string][]byte{}
+	return func() {
+		for _, secret := range a.entered {
+			clear(secret)
+		}
+		a.entered = nil
+	}
 }
 
 // endsAll reports whether the result of one node ends the command for all nodes: after wrong usage, a declined review or a dry run.

@@ -8,6 +8,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// SecretsNotCompared is the note on an existing destination or recipient. No node reveals whether a secret is the stored one.
+const SecretsNotCompared = "Its secrets were not compared: to change them, use --replace."
+
 // OutboundFlags are those that the creation of a destination and of a recipient share.
 type OutboundFlags struct {
 	issuersFile string

@@ -30,7 +30,8 @@ empty value, such as --unit "", removes a field.`,
 
 			if len(before.Chain) > 0 {
 				if !replace {
-					return fmt.Errorf("the key already has a certificate, valid until %s: add --replace to renew it", before.Chain[0].Until.Format("2006-01-02"))
+					return &api.Error{Code: api.Conflict, Message: fmt.Sprintf("the key already has a certificate, valid until %s: add --replace to renew it",
+						before.Chain[0].Until.Format("2006-01-02"))}
 				}
 				o.Replaces = before.Chain[0].SHA256
 			}
@@ -71,5 +72,7 @@ empty value, such as --unit "", removes a field.`,
 	c.Flags().BoolVar(&keepSerial, "keep-serial", false, "keep the serial number of a CA, because issued certificates name it")
 	c.Flags().BoolVar(&newSerial, "new-serial", false, "use a new serial number, even if issued certificates name the current one")
 	c.MarkFlagsMutuallyExclusive("keep-serial", "new-serial")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingCertificate(a, c, args, o)
+	})
 }

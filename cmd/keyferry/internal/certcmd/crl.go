@@ -42,7 +42,9 @@ the same key. Settings that you leave out stay as they are; --public=false ends 
 	c.Flags().IntVar(&days, "days", 0, "`days` for which a list is valid (at first 365)")
 	c.Flags().BoolVar(&public, "public", false, "serve the current list on each node, without a login")
 	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new list after a revocation and at half of its validity, without approval")
-	return a.AddOutputFlag(c)
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingCRL(a, c, args, days, public, automatic)
+	})
 }
 
 func crlDisable(a *base.App) *cobra.Command {

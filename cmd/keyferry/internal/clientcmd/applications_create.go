@@ -41,7 +41,10 @@ the code.`,
 					app.Restart = fsm.Restart{Kind: kind, Target: *target}
 				}
 			}
-			return changeApp(c.Context(), a, api.PutApplication, api.PutApplicationRequest{ApplicationRef: appRef(args), App: app}, args[0], app)
+
+			q := api.PutApplicationRequest{ApplicationRef: appRef(args), App: app, OnlyNew: base.OnlyIfNew(c)}
+			return a.Ensure(c, func() (*base.Existing, error) { return existingApplication(c.Context(), a, app) },
+				func() error { return changeApp(c.Context(), a, api.PutApplication, q, args[0], app) })
 		},
 	}
 	f := c.Flags()
@@ -60,5 +63,5 @@ the code.`,
 	base.SetChoices(c, "codes", fsm.DeliverNone, fsm.DeliverFile, fsm.DeliverStdin)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
-	return c
+	return base.AddIfNotExistsFlag(c)
 }

@@ -41,8 +41,10 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 				}
 			}
 
-			made, err := api.AddSigningClient.Call(c.Context(), a.Client(), n)
-			return showCredential(a, made, err)
+			return a.Ensure(c, func() (*base.Existing, error) { return existingClient(a, c, n) }, func() error {
+				made, err := api.AddSigningClient.Call(c.Context(), a.Client(), n)
+				return showCredential(a, made, err)
+			})
 		},
 	}
 
@@ -62,5 +64,5 @@ as in Kubernetes or CI. Everyone who can read that file and the PIN can use the 
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
 	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
-	return c
+	return base.AddIfNotExistsFlag(c)
 }

@@ -2,6 +2,7 @@ package hsmcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -93,7 +94,30 @@ such as an address: give them with --set. The command asks for credentials.`,
 
 	c.Flags().StringVar(&q.Name, "name", "", "`name` by which slots know the module (default: from the nickname)")
 	c.Flags().StringArrayVar(&set, "set", nil, "a setting of the library, as `name=value`")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingModule(c.Context(), a, args[0], strings.TrimSpace(args[1]), q.Name)
+	})
+}
+
+// existingModule finds a module by its name if one is given, and otherwise by its nickname.
+func existingModule(ctx context.Context, a *base.App, library, nickname, name string) (*base.Existing, error) {
+	l, err := api.ListModules.Call(ctx, a.Client(), api.None{})
+	i := slices.IndexFunc(l.Modules, func(m modules.Entry) bool { return m.Name == name || (name == "" && m.Nickname == nickname) })
+	if i < 0 {
+		return nil, err
+	}
+
+	m := l.Modules[i]
+	e := &base.Existing{What: "the module " + m.Name, Value: m}
+	base.Compare(e, "its library", m.Library, library)
+	base.Compare(e, "its nickname", m.Nickname, nickname)
+	if m.Disabled {
+		e.Differs("it is disabled")
+	}
+	if slices.ContainsFunc(l.Libraries, func(lib libraries.Library) bool { return lib.ID == library && len(lib.Asks) > 0 }) {
+		e.Note = "Its settings are secret, and were not compared."
+	}
+	return e, nil
 }
 
 // moduleSettings reads settings from the command line, and prompts for the secret ones.

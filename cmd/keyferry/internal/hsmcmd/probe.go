@@ -35,7 +35,7 @@ path. It gets the environment of this command, such as ChrystokiConfigurationPat
 No daemon is needed, and nothing is changed: no token is activated or created.
 
 --try TOKEN does the work of a node on that token. It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
-them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails; the exit status is still 0.
+them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails.
 The test removes its objects, also after Ctrl-C, and changes no others. A SmartCard-HSM is tested under its DKEK. On devices whose keys
 Keyferry cannot copy, such as a TPM, it creates none.
 
@@ -47,6 +47,10 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := try.check(c); err != nil {
 				return err
+			}
+
+			if base.Checks(c) && try.token == "" {
+				return base.UsageError("--check needs --try TOKEN")
 			}
 
 			path, err := filepath.Abs(args[0])
@@ -75,7 +79,10 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 				r.Steps = report.Steps
 			}
 
-			return cmp.Or(a.Print(r, r.table), err)
+			if err := cmp.Or(a.Print(r, r.table), err); err != nil {
+				return err
+			}
+			return r.failedSteps(a, c)
 		},
 	}
 
@@ -83,7 +90,16 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 	c.Flags().StringVar(&initArgs, "init-args", "", "`text` for C_Initialize, which NSS needs")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the whole report as JSON, like -o json")
 	c.Flags().MarkHidden("json")
-	return c
+	return base.AddCheckFlag(c, "a step of --try has failed")
+}
+
+// failedSteps warns if a step of the rehearsal has failed.
+func (r ProbeReport) failedSteps(a *base.App, c *cobra.Command) error {
+	failed := slices.DeleteFunc(slices.Clone(r.Steps), func(s rehearsal.Step) bool { return s.Answer != hsm.Fails })
+	if len(failed) == 0 {
+		return nil
+	}
+	return a.Found(c, "the test has failed in %d of %s, first in %q", len(failed), base.Count(len(r.Steps), "step"), failed[0].What)
 }
 
 func (r ProbeReport) table(row func(...any)) {

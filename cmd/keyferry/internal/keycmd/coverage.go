@@ -2,6 +2,7 @@ package keycmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,7 @@ func CoverageCommand(a *base.App) *cobra.Command {
 		Short: "Show which node holds which key",
 		Long: `Show which node holds which key. --show selects keys by state, with --node on that node only:
 
-  gaps                 missing or incomplete on some nodes
+  gaps                 missing or incomplete on some nodes; accepted keys follow in a table of their own
   alone                only on one node, and lost with it
   stuck                cannot be copied to nodes that lack them
   accepted             stay where they are, as somebody has accepted
@@ -56,6 +57,9 @@ also as JSON.`,
 				if why {
 					reasonTable(list, row)
 				}
+				if show == "gaps" {
+					acceptedGaps(c.Context(), a, api.ListKeysRequest{Slot: slot, Text: text}, on, row)
+				}
 				if !filtered {
 					addKeyless(c.Context(), a, slot, why, row)
 				}
@@ -72,6 +76,22 @@ also as JSON.`,
 	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
 	c.Flags().BoolVar(&why, "why", false, "show why a key is not on a node, and what to do")
 	return c
+}
+
+// acceptedGaps names the keys that are no gaps only because somebody has accepted that they stay where they are. node may be empty.
+func acceptedGaps(ctx context.Context, a *base.App, q api.ListKeysRequest, node string, row func(...any)) {
+	q.Show = "accepted"
+	list, err := api.ListKeys.Call(ctx, a.Client(), q)
+	if err != nil {
+		a.Note("Warning: it is not known whether accepted keys are missing too: " + err.Error())
+	}
+
+	list = slices.DeleteFunc(list, func(k coverage.KeyCoverage) bool { return !k.AcceptedGap(node) })
+	if len(list) > 0 {
+		row("")
+		row("Also missing, but accepted as staying where they are:")
+		coverageTable(list, row)
+	}
 }
 
 // sameTable says which nodes see the same token, slot by slot.

@@ -66,7 +66,10 @@ is refused, and repeats the command with --accept-loss and the ID from the refus
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
 	c.Flags().Lookup("replace").Hidden = true // kept for scripts
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		q.Slot = args[0]
+		return existingKey(c.Context(), a, q)
+	})
 }
 
 // createKey creates a key and shows it, with the warnings that apply before and afterwards.

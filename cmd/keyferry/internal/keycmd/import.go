@@ -72,12 +72,14 @@ its backups afterwards. If the file needs a password, it is read from the termin
 				}
 			}
 
-			fingerprint, err := importKey(c.Context(), a, args[0], b, key)
-			if err != nil {
-				return err
-			}
-			a.Result = importedKey{args[0], b.Label, fingerprint}
-			return importCertificatesOf(c.Context(), a, api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
+			return a.Ensure(c, func() (*base.Existing, error) { return existingImport(c.Context(), a, args[0], b.NewKey, key) }, func() error {
+				fingerprint, err := importKey(c.Context(), a, args[0], b, key)
+				if err != nil {
+					return err
+				}
+				a.Result = importedKey{args[0], b.Label, fingerprint}
+				return importCertificatesOf(c.Context(), a, api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
+			})
 		},
 	}
 
@@ -89,7 +91,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&b.Uncertified, "no-certificate", false, "the key needs no certificate")
 	base.ConfirmFlag(c, &consent)
-	return c
+	return base.AddIfNotExistsFlag(c)
 }
 
 // importKey wraps a key for the HSM and stores it. If an earlier import has stored the key but not its certificate, it only adds any copy

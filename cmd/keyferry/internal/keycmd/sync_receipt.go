@@ -46,7 +46,7 @@ func receiptExport(a *base.App) *cobra.Command {
 }
 
 func receiptImport(a *base.App) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import the receipt of another node",
 		Long: `Import a receipt that another node has signed. This node verifies the signature, and that the
@@ -60,9 +60,28 @@ it. Importing a receipt again changes nothing.`,
 			}
 			defer f.Close()
 			r, err := api.UploadReceipt.Call(c.Context(), a.Client(), api.ReceiptFile{File: f})
-			return a.Show(r, err, func(row func(...any)) { receiptTable(r, row) })
+			if err := a.Show(r, err, func(row func(...any)) { receiptTable(r, row) }); err != nil {
+				return err
+			}
+			return failedImports(a, c, r)
 		},
 	}
+	return base.AddCheckFlag(c, "the receipt reports a key that was not imported")
+}
+
+// failedImports warns of the keys that the node of a receipt has not imported.
+func failedImports(a *base.App, c *cobra.Command, r syncpkg.Receipt) error {
+	failed := 0
+	for _, k := range r.Keys {
+		if k.Result != syncpkg.Imported && k.Result != syncpkg.AlreadyThere {
+			failed++
+		}
+	}
+
+	if failed == 0 {
+		return nil
+	}
+	return a.Found(c, "the receipt is genuine, but %s has not imported %s", r.Node, base.Count(failed, "key"))
 }
 
 func receiptTable(r syncpkg.Receipt, row func(...any)) {

@@ -30,8 +30,10 @@ identity certificate of the node that signed, in PEM. Download both under "Clust
 in WebConf. Get them from someone you trust, not from where the file came. The output lists what
 cannot be checked without the cluster. The signed result of a drill is verified only in this way.
 
-The exit status is 0 only if nothing is wrong with the file. A genuine receipt or result can still
-report keys that have failed: the output lists them.`,
+--identity also takes an export of the audit log, which has the earlier certificates of all nodes.
+
+The exit status is 1 if the file is not genuine. If it reports keys that have failed, are missing or
+were only opened, the command warns, and with --check exits with status 3.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if (owner == "") != (pic == "") {
@@ -47,12 +49,27 @@ report keys that have failed: the output lists them.`,
 			if !v.Good() {
 				return fmt.Errorf("do not trust %s: %s", args[0], strings.Join(v.Findings, "; "))
 			}
-			return nil
+			return reportedFailures(a, c, v)
 		},
 	}
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the cluster's owner certificate")
-	c.Flags().StringVar(&pic, "identity", "", "`file` with the identity certificate of the node that signed")
-	return c
+	c.Flags().StringVar(&pic, "identity", "", "`file` with the identity certificate of the node that signed, or an export of the audit log")
+	return base.AddCheckFlag(c, "a receipt or result reports a key that was not imported or not verified")
+}
+
+// reportedFailures warns of the keys that a genuine receipt or result of a drill does not confirm.
+func reportedFailures(a *base.App, c *cobra.Command, v *keysync.FileVerdict) error {
+	if v.Receipt != nil {
+		return failedImports(a, c, *v.Receipt)
+	}
+	if v.Drill == nil {
+		return nil
+	}
+
+	if d := drills.Summary("", fsm.Actor{}, *v.Drill); d.Failed+d.Absent+d.OpenedOnly > 0 {
+		return a.Found(c, "the result is genuine, but does not prove the restore of all keys: %s", drills.Counts(d))
+	}
+	return nil
 }
 
 func verifyFile(ctx context.Context, a *base.App, path, owner, pic string) (*keysync.FileVerdict, error) {
@@ -68,11 +85,11 @@ func verifyFile(ctx context.Context, a *base.App, path, owner, pic string) (*key
 	if err != nil {
 		return nil, err
 	}
-	chain, err := base.ReadCertificates(pic)
+	identities, err := readIdentities(pic)
 	if err != nil {
 		return nil, err
 	}
-	return keysync.VerifyFile(f, poc, chain[0], time.Now())
+	return verifyWithAny(f, poc, identities)
 }
 
 // verifyByNode asks the daemon.

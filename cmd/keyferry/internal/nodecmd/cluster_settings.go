@@ -67,7 +67,7 @@ saved. They are informed, and the audit log records it.`,
 				}
 				values[args[i]] = args[i+1]
 			}
-			v, err := api.ChangeSettings.Call(c.Context(), a.Client(), api.ChangeSettingsRequest{Values: values, TakeOver: over})
+			v, err := changeSettingsInTurn(c.Context(), a, api.ChangeSettingsRequest{Values: values, TakeOver: over})
 			return a.Show(v, err, func(row func(...any)) { settingsTable(v, row) })
 		},
 	}

@@ -77,34 +77,56 @@ type TrustEdge struct {
 func (e TrustEdge) ref() api.TrustRef { return api.TrustRef{Trusting: e.Trusting, Trusted: e.Trusted} }
 
 func identTrust(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "trust TRUSTED TRUSTING",
+	c := &cobra.Command{
+		Use:   "trust TRUSTED [TRUSTING]",
 		Short: "Let nodes accept packages from other nodes",
-		Long: `Let the nodes TRUSTING accept packages with keys from the nodes TRUSTED. Name nodes by number,
-name or sn:SERIAL, several separated by commas, or "all". Trust goes one way. With "keyferry
-identity trust all all", all nodes trust each other.`,
-		Args: cobra.ExactArgs(2),
+		Long: `Let the nodes in --on accept packages with keys from the nodes TRUSTED. The argument TRUSTING is the
+same as --on. Name nodes by number, name or sn:SERIAL, several separated by commas, or "all". Trust
+goes one way. With "keyferry identity trust all --on all", all nodes trust each other.`,
 		RunE: func(c *cobra.Command, args []string) error {
-			edges, err := edges(c.Context(), a, args[1], args[0])
+			edges, err := edges(c.Context(), a, trustingNodes(c, args[len(args)-1]), args[0])
 			if err != nil {
 				return err
 			}
 			return setEdges(c.Context(), a, edges, true)
 		},
 	}
+	return addTrustingFlag(c)
+}
+
+// addTrustingFlag adds --on, with which "trust" and "distrust" take their nodes in the same way. Their two arguments are in opposite order.
+func addTrustingFlag(c *cobra.Command) *cobra.Command {
+	c.Flags().String("on", "", "the `nodes` that receive the packages")
+	c.Args = func(c *cobra.Command, args []string) error {
+		switch on := c.Flags().Changed("on"); {
+		case on:
+			return cobra.ExactArgs(1)(c, args)
+		case len(args) == 1:
+			return errors.New("name the nodes that receive the packages with --on")
+		}
+		return cobra.ExactArgs(2)(c, args)
+	}
+	return c
+}
+
+// trustingNodes returns the value of --on if that was given, and otherwise the argument that stands for it.
+func trustingNodes(c *cobra.Command, argument string) string {
+	if on := c.Flag("on"); on.Changed {
+		return on.Value.String()
+	}
+	return argument
 }
 
 func identRemove(a *base.App, f *identFlags) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "distrust TRUSTING TRUSTED",
+		Use:     "distrust [TRUSTING] TRUSTED",
 		Aliases: []string{"remove"},
 		Short:   "Stop nodes from accepting packages from other nodes",
-		Long: `Stop the nodes TRUSTING from accepting packages from the nodes TRUSTED. Name nodes by number,
-name or sn:SERIAL, several separated by commas, or "all". Pending packages are refused, and
-running imports stop. Keys that were copied earlier stay.`,
-		Args: cobra.ExactArgs(2),
+		Long: `Stop the nodes in --on from accepting packages from the nodes TRUSTED. The argument TRUSTING is the
+same as --on. Name nodes by number, name or sn:SERIAL, several separated by commas, or "all". Pending
+packages are refused, and running imports stop. Keys that were copied earlier stay.`,
 		RunE: func(c *cobra.Command, args []string) error {
-			edges, err := edges(c.Context(), a, args[0], args[1])
+			edges, err := edges(c.Context(), a, trustingNodes(c, args[0]), args[len(args)-1])
 			if err != nil {
 				return err
 			}
@@ -129,7 +151,7 @@ running imports stop. Keys that were copied earlier stay.`,
 		},
 	}
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
-	return c
+	return addTrustingFlag(c)
 }
 
 // edges are the pairs of two lists. A node and itself are no pair; a list that holds nothing else is a mistake.

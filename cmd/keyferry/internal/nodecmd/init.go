@@ -37,5 +37,7 @@ fingerprint that the browser should show. After an interruption, run it again.`,
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")
 	under.add(c)
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
+		return existingCluster(c.Context(), a, name, under.owner)
+	})
 }

@@ -28,7 +28,9 @@ func nodeInvite(a *base.App) *cobra.Command {
 		},
 	}
 	c.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingMember(c.Context(), a, args)
+	})
 }
 
 func showInvitation(a *base.App, i api.Invitation, err error) error {

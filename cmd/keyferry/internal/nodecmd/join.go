@@ -50,7 +50,9 @@ issued with --owner and --identity (see "keyferry identity gen-csr").`,
 	c.Flags().BoolVar(&rehearsal, "rehearsal", false, "join the rehearsal of a restore, which refuses nodes without this flag")
 	c.MarkFlagsRequiredTogether("address", "fingerprint")
 	under.add(c)
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
+		return existingJoin(c.Context(), a, address, under.owner, rehearsal)
+	})
 }
 
 // askInvitation asks for a whole invitation or, if flags have given the rest, for its code.
@@ -66,6 +68,10 @@ func askInvitation(a *base.App, address, fingerprint string) (node.Invitation, e
 	if err != nil {
 		return node.Invitation{}, err
 	}
+	return parseInvitation(pasted)
+}
+
+func parseInvitation(pasted []byte) (node.Invitation, error) {
 	i, err := node.ParseInvitation(string(pasted))
 	if err != nil {
 		return i, base.UsageError("%v. To enter only the invitation code, add --address and --fingerprint", err)

@@ -87,7 +87,9 @@ approval, the command fails after that, and the secret works once the request is
 	f.IntVar(&q.Days, "days", authn.DefaultTokenDays, "how many `days` it is valid")
 	f.StringVar(&file, "file", "", "write the secret to this `file`, which must not exist")
 	c.MarkFlagRequired("account")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingToken(a, c, args[0], q.Account, roles)
+	})
 }
 
 // createToken logs in and creates a token. If path is not empty, the secret goes there instead of into the result.

@@ -146,7 +146,9 @@ func personAdd(a *base.App) *cobra.Command {
 	}
 	c.Flags().StringVar(&n.FullName, "full-name", "", "the person's `name`")
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingPerson(a, c, args[0], n.FullName, roles)
+	})
 }
 
 func personRoles(a *base.App) *cobra.Command {

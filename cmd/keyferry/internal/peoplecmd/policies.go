@@ -91,7 +91,7 @@ func policySet(a *base.App) *cobra.Command {
 		Short:   "Set how many people, in addition to the requester, must approve an action",
 		Args:    cobra.ExactArgs(1),
 		RunE: base.Call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
-			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role}
+			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role, Version: policyVersion(c)}
 			if c.Flags().Changed("signed") {
 				q.Signed = &signed
 			}
@@ -105,7 +105,7 @@ func policySet(a *base.App) *cobra.Command {
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
 		ref := api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
-		return api.SetSlotPolicyRequest{SlotPolicyRef: ref, Needs: needs, Signed: base.IfChanged(c, "signed", signed)}, nil
+		return api.SetSlotPolicyRequest{SlotPolicyRef: ref, Needs: needs, Signed: base.IfChanged(c, "signed", signed), Version: policyVersion(c)}, nil
 	}, nil))
 	c.MarkFlagsMutuallyExclusive("slot", "role")
 	set := a.Saying("The policy for {} is set.", c.RunE)
@@ -121,7 +121,9 @@ func policySet(a *base.App) *cobra.Command {
 		}
 		return err
 	}
-	return c
+	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+		return existingPolicy(a, c, fsm.Policy{Act: args[0], Slot: slot.Slot, Needs: needs, Role: role, Signed: signed})
+	})
 }
 
 // futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -41,7 +40,8 @@ func slotCreate(a *base.App) *cobra.Command {
 
 			n.Mode = modeValue(n.Mode)
 			if all {
-				return createLackingSlots(c.Context(), a, n)
+				return a.Ensure(c, func() (*base.Existing, error) { return existingSlots(c.Context(), a) },
+					func() error { return createLackingSlots(c.Context(), a, n) })
 			}
 
 			n.Label = strings.TrimSpace(args[0])
@@ -50,17 +50,7 @@ func slotCreate(a *base.App) *cobra.Command {
 				return base.UsageError("--allow is empty: name at least one purpose")
 			}
 
-			if c.Flags().Changed("for") {
-				if err := applyPreset(a, c, preset, &n); err != nil {
-					return err
-				}
-			}
-
-			if c.Flags().Changed("node") {
-				return ensureSlot(c.Context(), a, n)
-			}
-			_, err = createSlot(c.Context(), a, n)
-			return err
+			return ensureSlot(a, c, n, preset)
 		},
 	}
 
@@ -83,7 +73,7 @@ func slotCreate(a *base.App) *cobra.Command {
 	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
-	return a.OnNodes(c)
+	return a.OnNodes(base.AddIfNotExistsFlag(c))
 }
 
 func slotCreateHelp() string {
@@ -128,10 +118,7 @@ func presetHelp() (text string) {
 
 // flagsOfSlot returns the flags that create a slot with some settings.
 func flagsOfSlot(p presets.Proposal) string {
-	if p.Sync == fsm.ByHand {
-		p.Sync = base.SyncByFiles
-	}
-	flags := "--mode " + slots.ModeName(p.Mode) + " --sync " + p.Sync
+	flags := "--mode " + slots.ModeName(p.Mode) + " --sync " + syncFlag(p.Sync)
 	if p.Domain {
 		flags += " --domain"
 	}
@@ -143,10 +130,6 @@ func flagsOfSlot(p presets.Proposal) string {
 
 // applyPreset takes the settings that no flag has set from the node's proposal.
 func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot) error {
-	if _, known := presets.Named(preset); !known {
-		return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
-	}
-
 	back, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
 	if err != nil {
 		return err
@@ -190,6 +173,9 @@ func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.Create
 		if v.Domain != "" {
 			row("Key domain", v.Domain)
 		}
+		if v.Unnoticed != "" {
+			row("Other programs", v.Unnoticed)
+		}
 	})
 	if err != nil || n.Serial == "" {
 		return v, err
@@ -197,30 +183,33 @@ func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.Create
 	return v, printSyncMode(ctx, a, n.Label)
 }
 
-// ensureSlot creates a slot unless the node has it as requested, so that a command for several nodes can be repeated.
-func ensureSlot(ctx context.Context, a *base.App, n slots.NewSlot) error {
-	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
-	if err != nil {
+// ensureSlot creates a slot. With --node or --if-not-exists, it does not if the node has it as requested, so that the command can be repeated.
+func ensureSlot(a *base.App, c *cobra.Command, n slots.NewSlot, preset string) error {
+	if _, known := presets.Named(preset); !known && c.Flags().Changed("for") {
+		return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
+	}
+
+	find := func() (*base.Existing, error) { return existingSlot(c.Context(), a, n, preset) }
+	if c.Flags().Changed("node") && !base.OnlyIfNew(c) {
+		e, err := find()
+		switch {
+		case err != nil:
+			return err
+		case e != nil:
+			return a.Show(e.Value, e.Mismatch(), func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
+		}
+	}
+
+	return a.Ensure(c, find, func() error {
+		n := n // each attempt starts from the flags
+		if preset != "" {
+			if err := applyPreset(a, c, preset, &n); err != nil {
+				return err
+			}
+		}
+		_, err := createSlot(c.Context(), a, n)
 		return err
-	}
-
-	for _, v := range list.Here {
-		mode := slots.ModeOf(v.Mode, v.CodeFacts)
-		if v.Label != n.Label {
-			continue
-		}
-		slot := list.Slots[slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == n.Label })]
-		sync := cmp.Or(slot.Sync.Mode, fsm.ByHand)
-		// Each setting that was given must match the existing slot. A setting that was left out matches anything.
-		if cmp.Or(n.Mode, mode) != mode || cmp.Or(n.Module, v.Module) != v.Module || cmp.Or(n.Serial, v.Serial) != v.Serial ||
-			cmp.Or(n.Sync, sync) != sync || (n.Domain && slot.Domain.ID == "") {
-			return fmt.Errorf("the node already has the slot %q, with other settings. \"keyferry slots show %[1]s\" shows them", n.Label)
-		}
-		return a.Print(v, func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
-	}
-
-	_, err = createSlot(ctx, a, n)
-	return err
+	})
 }
 
 // createLackingSlots continues after a failure, because the slots do not depend on each other.

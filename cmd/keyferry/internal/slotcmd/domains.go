@@ -39,7 +39,10 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
 				return showDomain(a, domain, err)
 			},
 		},
-		ceremonyCommand(a, domains.Create, "Give an existing slot a key domain"),
+		a.IfNotExists(ceremonyCommand(a, domains.Create, "Give an existing slot a key domain"),
+			func(c *cobra.Command, args []string) (*base.Existing, error) {
+				return existingDomain(c.Context(), a, base.SlotRef(args))
+			}),
 		ceremonyCommand(a, domains.Join, "Let this node's token join the key domain of its slot"),
 		ceremonyCommand(a, domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
 		ceremonyCommand(a, domains.Replace, "Give a slot a new key domain, as after the theft of an HSM"),

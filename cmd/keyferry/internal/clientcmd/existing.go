@@ -1,0 +1,122 @@
+// This file compares existing clients and applications with those that a command would create, for --if-not-exists.
+
+package clientcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/spf13/cobra"
+)
+
+func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.Existing, error) {
+	list, err := api.ListSigningClients.Call(c.Context(), a.Client(), api.Page{})
+	i := slices.IndexFunc(list, func(s signing.Standing) bool { return s.Name == n.Name })
+	if i < 0 {
+		return nil, err
+	}
+
+	has := list[i]
+	pkcs11 := n.PKCS11 || n.Replicas
+	perMinute := signing.DefaultPerMinute
+	if pkcs11 {
+		perMinute = signing.DefaultPKCS11PerMinute
+	}
+
+	e := &base.Existing{What: fmt.Sprintf("the client %q", n.Name), Value: has}
+	base.Compare(e, "--slot", has.Slot, n.Slot)
+	base.CompareSets(e, "--key", has.Keys, wholeFingerprints(n.Keys, has.Keys))
+	base.Compare(e, "--pkcs11", has.PKCS11, pkcs11)
+	base.Compare(e, "--replicas", has.Replicas, n.Replicas)
+	base.CompareSets(e, "--rights", has.Granted(), impliedRights(n.Rights))
+	base.Compare(e, "--per-minute", has.PerMinute, cmp.Or(n.PerMinute, perMinute))
+	base.Compare(e, "--new-keys", cmp.Or(has.NewKeys, strictest), cmp.Or(n.NewKeys, strictest))
+	if !n.UsesOfKeys {
+		base.CompareSets(e, "--purpose", has.Uses, n.Uses)
+	}
+	if has.Certificate == "" { // a certificate may have shortened the validity
+		base.CompareDays(e, c, has.Created, has.Until)
+	}
+
+	switch has.State {
+	case signing.ClientExpired:
+		e.Differs("it has expired")
+	case signing.ClientSuspended:
+		e.Differs("it is suspended")
+	case signing.AwaitsEnrollment, signing.CodeExpired:
+		e.Note = `It has not enrolled yet. For another enrollment code, run "keyferry clients new-code".`
+	}
+	return e, compareClientCertificate(e, has.Certificate, n.Certificate)
+}
+
+func compareClientCertificate(e *base.Existing, hash string, file []byte) error {
+	wanted := ""
+	if len(file) > 0 {
+		cert, err := people.ReadCertificate(file)
+		if err != nil {
+			return err
+		}
+		wanted = fsm.CertificateHash(cert.Raw)
+	}
+	base.Compare(e, "the SHA-256 of --certificate", hash, wanted)
+	return nil
+}
+
+// wholeFingerprints replaces each name that begins a fingerprint in known, as the node does when it creates a client.
+func wholeFingerprints(names, known []string) []string {
+	const fewest, whole = 8, 64 // hexadecimal digits
+
+	return base.Each(names, func(name string) string {
+		i := slices.IndexFunc(known, func(k string) bool { return len(k) == whole && strings.HasPrefix(k, strings.ToLower(name)) })
+		if i < 0 || len(name) < fewest || slices.Contains(known, name) {
+			return name
+		}
+		return known[i]
+	})
+}
+
+// impliedRights returns the rights that a new client gets for the value of --rights.
+func impliedRights(rights []string) []string {
+	if len(rights) == 0 {
+		return []string{fsm.RightSign}
+	}
+
+	rights = slices.Clone(rights)
+	if slices.Contains(rights, fsm.RightSingleCopies) {
+		rights = append(rights, fsm.RightCreate)
+	}
+	if slices.Contains(rights, fsm.RightWrap) {
+		rights = append(rights, fsm.RightAES)
+	}
+	return rights
+}
+
+func existingApplication(ctx context.Context, a *base.App, wanted fsm.App) (*base.Existing, error) {
+	list, err := api.ListApplications.Call(ctx, a.Client(), api.Page{})
+	i := slices.IndexFunc(list, func(app fsm.App) bool { return app.Name == wanted.Name })
+	if i < 0 {
+		return nil, err
+	}
+
+	restart := func(r fsm.Restart) string { return strings.TrimSpace(r.Kind + " " + r.Target) }
+	has := list[i]
+	e := &base.Existing{What: fmt.Sprintf("the application %q", has.Name), Value: has}
+	base.CompareSets(e, "--slot", has.Slots, wanted.Slots)
+	base.CompareSets(e, "--node", has.Nodes, wanted.Nodes)
+	base.CompareSets(e, "--after", has.After, wanted.After)
+	base.Compare(e, "its restart", restart(has.Restart), restart(wanted.Restart))
+	base.Compare(e, "--codes", cmp.Or(has.Delivery.Kind, fsm.DeliverNone), wanted.Delivery.Kind)
+	base.Compare(e, "--owner", has.Delivery.Owner, wanted.Delivery.Owner)
+	base.Compare(e, "--group", has.Delivery.Group, wanted.Delivery.Group)
+	base.Compare(e, "--mode", cmp.Or(has.Delivery.Mode, fsm.ModeOwner), cmp.Or(wanted.Delivery.Mode, fsm.ModeOwner))
+	base.Compare(e, "--manual-codes", has.Delivery.Manual, wanted.Delivery.Manual)
+	return e, nil
+}

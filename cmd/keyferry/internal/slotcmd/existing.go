@@ -1,0 +1,83 @@
+// This file compares existing slots and key domains with those that a command would create, for --if-not-exists and --node.
+
+package slotcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// existingSlot compares only the settings that were given, because the defaults depend on the other nodes. It returns nil if this node
+// lacks the slot.
+func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset string) (*base.Existing, error) {
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	here := slices.IndexFunc(list.Here, func(v slots.View) bool { return v.Label == n.Label })
+	if here < 0 {
+		return nil, err
+	}
+
+	v := list.Here[here]
+	e := &base.Existing{What: fmt.Sprintf("the slot %q of %s", n.Label, list.Node), Value: v}
+	i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == n.Label })
+	if i < 0 || list.Slots[i].Seats[list.Node].Serial == "" {
+		e.Arriving = true
+		e.Differs("its creation has not finished")
+		return e, nil
+	}
+
+	slot := list.Slots[i]
+	if p, known := presets.Named(preset); known && n.Serial == "" {
+		n.Mode = cmp.Or(n.Mode, p.Mode)
+	}
+
+	base.CompareGiven(e, "--mode", slots.ModeName(slots.ModeOf(v.Mode, v.CodeFacts)), slots.ModeName(n.Mode))
+	base.CompareGiven(e, "--module", v.Module, n.Module)
+	base.CompareGiven(e, "--serial", v.Serial, n.Serial)
+	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, fsm.ByHand)), syncFlag(n.Sync))
+	base.CompareGiven(e, "--domain", slot.Domain.ID != "", n.Domain)
+	if len(n.Uses) > 0 {
+		allowed := slices.DeleteFunc(fsm.Uses(), func(use string) bool { return !slot.Partition.Allows(use) })
+		base.CompareSets(e, "--allow", allowed, n.Uses)
+	} else if slot.Partition.Version > 0 { // a preset leaves out what is not possible, so its other settings are not certain
+		base.CompareGiven(e, "--for", presets.Of(slot), preset)
+	}
+
+	if v.State != fsm.Active {
+		e.Note = "It is not active."
+	}
+	return e, nil
+}
+
+// syncFlag returns the value of --sync for a synchronization mode.
+func syncFlag(mode string) string {
+	if mode == fsm.ByHand {
+		return base.SyncByFiles
+	}
+	return mode
+}
+
+// existingSlots returns nil if this node lacks a slot of the cluster.
+func existingSlots(ctx context.Context, a *base.App) (*base.Existing, error) {
+	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
+	if err != nil || len(base.LackingSlots(list)) > 0 {
+		return nil, err
+	}
+	return &base.Existing{What: "a token of " + list.Node + " in each slot", Value: list.Here}, nil
+}
+
+func existingDomain(ctx context.Context, a *base.App, slot api.SlotRef) (*base.Existing, error) {
+	v, err := api.GetDomain.Call(ctx, a.Client(), slot)
+	if err != nil || v.Check == "" {
+		return nil, err
+	}
+	return &base.Existing{What: "the key domain of slot " + v.Slot, Value: v,
+		Note: fmt.Sprintf(`"keyferry domains show %s" shows which tokens are in it.`, v.Slot)}, nil
+}

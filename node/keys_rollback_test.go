@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// A token that is restored from an old copy takes the current names of its keys. A program that changes a name back is still followed.
+func TestOldCopyOfATokenFollows(t *testing.T) {
+	t.Parallel()
+	r := newRetiring(t, 2)
+	first := r.members[0]
+	fp := r.make("old")[0]
+	travellers(t, first, "zones", fsm.SyncPolicy{Mode: fsm.Automatic}) // deletions need not follow
+
+	// awaitName waits until all nodes have a label for the key, and node1 has another mark on its token than before.
+	mark := func() string {
+		m, _ := store.Get[struct{ Text, Next string }](first.node.store, store.Marks, "zones") // there may be none yet
+		if m.Next != "" {
+			return ""
+		}
+		return m.Text
+	}
+	awaitName := func(label, before string) {
+		t.Helper()
+		nodetest.Eventually(t, "all nodes call the key "+label, func() bool {
+			held := r.state().Keys["zones"]
+			now := mark()
+			return held["node1"].Keys[fp].Label == label && held["node2"].Keys[fp].Label == label && now != "" && now != before
+		})
+	}
+
+	copied := r.copied(t)
+	before := mark()
+	if err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"}); err != nil {
+		t.Fatal(err)
+	}
+	awaitName("new", before)
+
+	before = mark()
+	r.exchange(t, copied)
+	awaitName("new", before)
+
+	nodetest.Settle(t, r.members...)
+	before = mark()
+	if err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "old"}); err != nil {
+		t.Fatal(err)
+	}
+	awaitName("old", before)
+}
+
+// When a rename or a removal returns, the cluster knows its result, even if the request was canceled right after the token was changed.
+func TestChangesAreReportedAtOnce(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 1)
+	m := members[0]
+	newSlot(t, members, "demo", fsm.Manual)
+	fp := keyforms.Fingerprint(newKey(t, m, "demo", ecKey("old")))
+	if err := m.Keys.Look(t.Context(), "demo"); err != nil {
+		t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	m.Keys.Changed = func(string, string) { cancel() }
+	err := m.Keys.Rename(ctx, console, "demo", fp, inventory.NewNames{Label: "new"})
+	if label := m.State().Keys["demo"]["node1"].Keys[fp].Label; err != nil || ctx.Err() == nil || label != "new" {
+		t.Fatalf("after a canceled rename, the key is called %q: %v", label, err)
+	}
+
+	err = m.Keys.RemoveHere(t.Context(), console, "demo", fp, "new", true)
+	if _, listed := m.State().Keys["demo"]["node1"].Keys[fp]; err != nil || listed {
+		t.Errorf("after its removal, the key is listed: %t, %v", listed, err)
+	}
+}
