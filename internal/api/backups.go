@@ -31,6 +31,7 @@ var GetRecoverySheet = declare[sheet.Sheet](Spec{
 var CreateBackup = declare[backups.NodeView](Spec{
 	Name: "CreateBackup", Summary: "Create and store a backup",
 	Method: post, Path: "/backups", May: fsm.MayMakeBackups, Reach: Network, Lenient: true,
+	Risky: []string{"backup create"},
 }, None{})
 
 // DownloadBackup creates a backup of this node and sends it. Only the recovery code opens it. A

@@ -24,6 +24,7 @@ type Destinations struct {
 var PutDestination = declare[fsm.Destination](Spec{
 	Name: "PutDestination", Summary: "Add or change a destination for backups",
 	Method: put, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network,
+	Risky: []string{"backup destinations create"},
 }, PutDestinationRequest{DestinationRef{"nas"}, outbound.DestinationSettings{Address: "/mnt/nas/keyferry"}})
 
 // PutDestinationRequest is the request of PutDestination.

@@ -109,6 +109,7 @@ var PreviewImport = declare[keysync.Preview](Spec{
 var ImportPackage = declare[StartedJob](Spec{
 	Name: "ImportPackage", Summary: "Import a package",
 	Method: post, Path: "/sync/packages/:digest/import", May: fsm.MaySynchronize, Reach: Network,
+	Risky: []string{"sync import"},
 }, examplePackage)
 
 // DownloadReceipt returns the receipt that a node has signed for a package, as a compact JWS. This

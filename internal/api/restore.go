@@ -55,6 +55,7 @@ type AnswerCardRequest struct {
 var RestoreBackupKeys = declare[[]acts.Job](Spec{
 	Name: "RestoreBackupKeys", Summary: "Restore keys from an opened backup",
 	Method: post, Path: "/backups/keys/:id", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Risky: []string{"keys restore", "backup restore"},
 }, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
 
 // PreviewBackupKeys returns an opened backup with "selected" set for the keys that RestoreBackupKeys
@@ -196,6 +197,7 @@ var GetChecklist = declare[checklist.List](Spec{
 var DismissChecklistItem = declare[checklist.List](Spec{
 	Name: "DismissChecklistItem", Summary: "Dismiss an item of the checklist",
 	Method: post, Path: "/backups/checklist/dismiss", May: fsm.MayManageBackups, Reach: Network, MaxBody: MaxKeyList,
+	Risky: []string{"backup checklist dismiss"},
 }, checklist.Dismissal{Item: fsm.ItemNodes, Reason: "Two nodes are enough."})
 
 var exampleOpenedBackup = OpenedBackupRef{ID: "p3v6n2c7r5t4w2ybk7m2q4xw6b"}

@@ -84,6 +84,9 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
 			return nil, err
 		}
+		if err := state.Review(ctx, begin.Begin(fsm.NewID()), actor); err != nil { // the job runs outside the request
+			return nil, err
+		}
 	}
 
 	release, ok := y.Acquire(slot)

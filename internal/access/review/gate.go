@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A Gate stops a request before its first command, until a person has seen the consequences.
@@ -87,7 +88,7 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 	c.local = known
 	r := c.run()
 	if g.DryRun || (r.Asks() && r.Digest != g.Seen) {
-		return stopped{r}
+		return acts.Refusing(stopped{r}) // as a refusal, so that no caller records it as a failure
 	}
 	return nil
 }

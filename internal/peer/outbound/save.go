@@ -20,10 +20,13 @@ func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s 
 		return err
 	}
 	if content := s.encode(); content != nil && *id == "" {
+		*id = idOf(content)
+		if err := m.h.State().Review(ctx, cmd, actor); err != nil { // before anything is stored
+			return err
+		}
 		if err := m.vault.put(content); err != nil {
 			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)
 		}
-		*id = idOf(content)
 	}
 	return m.apply(ctx, actor, cmd)
 }

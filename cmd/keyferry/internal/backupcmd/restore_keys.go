@@ -67,6 +67,7 @@ func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	selected, refused := api.PreviewBackupKeys.Call(ctx, c, q.request(open))
 	if refused == nil {
 		open = selected
+		defer a.Note(base.Consequences(ctx, a, api.RestoreBackupKeys, q.request(open)))
 	}
 
 	if err := a.Print(open, func(row func(...any)) {

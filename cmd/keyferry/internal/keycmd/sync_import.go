@@ -67,5 +67,7 @@ func previewImport(ctx context.Context, a *base.App, ref api.PackageRef) error {
 	if p.Problem != "" {
 		return errors.New(p.Problem)
 	}
+
+	a.Note(base.Consequences(ctx, a, api.ImportPackage, ref))
 	return nil
 }
