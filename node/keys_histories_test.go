@@ -152,6 +152,11 @@ func (r *replay) await() {
 	r.awaitTokens(r.want)
 	for on, m := range r.members {
 		want := coverage.Present
+		for other := range r.members {
+			if len(r.world.Token(on).Certs) == 0 && len(r.world.Token(other).Certs) > 0 {
+				want = coverage.Incomplete
+			}
+		}
 		for _, label := range r.world.Token(on).Certs {
 			if strings.HasPrefix(label, reconcile.Aside) {
 				want = coverage.Incomplete

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
 )
 
@@ -67,14 +68,19 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.says("renewed", coverage.Present, "")
 	})
 
-	p.scene("a deleted object is listed and blocks nothing", func() {
+	p.scene("deleted objects are listed, and only the last certificate counts", func() {
 		e := p.newEntry("deleted")
 		p.expect(e)
 		p.others[1].DeleteClass([]byte(e.id), pkcs11.CKO_PUBLIC_KEY)
+		p.report(1)
+		p.says("deleted", coverage.Present, "")
 		p.others[1].DeleteClass([]byte(e.id), pkcs11.CKO_CERTIFICATE)
 		p.report(1)
 		p.relabel(0, e, "still deleted")
-		p.says("still deleted", coverage.Present, "")
+		nodetest.Eventually(p.t, "only the certificate is left as a fault", func() bool {
+			return strings.Contains(p.covered("still deleted").Reasons["node2"], "was deleted there. Java and EJBCA do not find the key")
+		})
+		p.says("still deleted", coverage.Incomplete, "")
 		if deleted := p.covered("still deleted").Deleted; len(deleted) != 1 || len(deleted["node2"]) != 2 || len(p.lines(0)) != 3 || len(p.lines(1)) != 1 {
 			p.t.Errorf("listed as deleted: %v; node1 has %q, node2 %q", deleted, p.lines(0), p.lines(1))
 		}

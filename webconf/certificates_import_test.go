@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"html"
 	"net/http"
 	"regexp"
 	"strings"
@@ -18,14 +17,6 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
-
-// confirmation returns the hidden fields of the page that asks for it.
-func confirmation(page reply) (fields []string) {
-	for _, m := range regexp.MustCompile(`type="hidden" name="(text|sha256|replaces|confirm)" value="([^"]*)"`).FindAllStringSubmatch(page.body, -1) {
-		fields = append(fields, m[1], html.UnescapeString(m[2]))
-	}
-	return fields
-}
 
 // TestCertificateIsReplacedAndPutBack follows keys from their requests to a wrong import, and back.
 func TestCertificateIsReplacedAndPutBack(t *testing.T) {
@@ -69,26 +60,27 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	b.get(page+"/kept/request.csr").wants(t, http.StatusNotFound)
 
 	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: fsm.UseCA}, server)
-	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "The key is a CA key and becomes", "none on this node")
+	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "the key is a CA key and becomes")
 
 	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})
 	good := answer(true)
 	wrong := answer(false)
-	b.upload(page+"/import", "file", "a.crt", wrong).wants(t, http.StatusConflict, "The key is a CA key and becomes")
+	b.upload(page+"/import", "file", "a.crt", wrong).wants(t, http.StatusConflict, "the key is a CA key and becomes")
 	b.upload(page+"/import", "file", "a.crt", good).wants(t, http.StatusSeeOther)
-	asked := b.upload(page+"/import", "file", "a.crt", wrong)
-	asked.wants(t, http.StatusConflict, "Before", "After", "may no longer sign certificates")
-	shown := b.follow(b.post(page+"/import", confirmation(asked)...))
+	asked := b.send(page+"/import", "text", wrong)
+	asked.wants(t, http.StatusConflict, "may no longer sign certificates", "The key gets this certificate", "can be put back")
+	shown := b.follow(b.confirmReview(asked))
 	shown.wants(t, http.StatusOK, "The certificate was imported.", "Earlier certificates", "Put certificate back")
-	b.post(page+"/import", confirmation(asked)...).wants(t, http.StatusUnprocessableEntity, "has changed in the meantime")
+	b.post(page+"/import", "text", good, "confirm", "yes", "replaces", issuing.NoCertificate).
+		wants(t, http.StatusUnprocessableEntity, "has changed in the meantime")
 
 	earlier := regexp.MustCompile(`/kept/([0-9a-f]{64})\.pem`).FindStringSubmatch(shown.body)
 	if saved := b.get(page + earlier[0]); saved.body != good || !strings.Contains(saved.header.Get("Content-Disposition"), "Issuing-") {
 		t.Errorf("the earlier certificate: %s", saved.body)
 	}
-	asked = b.post(page+"/put-back", "sha256", earlier[1])
+	asked = b.send(page+"/put-back", "sha256", earlier[1])
 	asked.wants(t, http.StatusConflict, "becomes a CA key")
-	b.follow(b.post(page+"/put-back", confirmation(asked)...)).wants(t, http.StatusOK, "was put back")
+	b.follow(b.confirmReview(asked)).wants(t, http.StatusOK, "was put back")
 	if now := b.get(page + "/certificate.pem").body; now != good {
 		t.Errorf("the key has %s", now)
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/certpages"
@@ -16,10 +15,5 @@ func recordPages(now time.Time, text string) []base.Page {
 	kept := []issuing.Kept{{Certificate: c, Recorded: now, By: text, Local: true}}
 	st := issuing.Status{Slot: "CA", Label: text, Fingerprint: "0a", Chain: []issuing.Certificate{c}, Problem: text, Earlier: kept, Issued: slices.Clone(kept),
 		Request: &issuing.PendingRequest{Subject: text, Hosts: []string{text}, Created: now, By: text, PEM: text}}
-	change := issuing.Unconfirmed{Before: &c, After: c, Was: fsm.UseCA, Becomes: fsm.UseOther, Consequences: []string{text}}
-	return []base.Page{
-		certpages.NewCertifyPage(st, nil, certpages.CAGuide{}, nil, false),
-		certpages.NewConfirmPage(certpages.ConfirmView{Unconfirmed: &change, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: text},
-			"/coverage/CA/0a/certificate"),
-	}
+	return []base.Page{certpages.NewCertifyPage(st, nil, certpages.CAGuide{}, nil, false)}
 }

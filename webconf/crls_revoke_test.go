@@ -83,9 +83,15 @@ func TestFirstRevocation(t *testing.T) {
 
 	form := alice.get(html.UnescapeString(links[0][1]))
 	page := paths.CRL("CA", ca)
-	form.wants(t, http.StatusOK, "cannot be undone", "reject all certificates below it", "This switches CRLs on", "Revoke and sign a new CRL")
-	alice.post(page+"/revoke", append(hiddenIn(form), "sign", "yes")...).wants(t, http.StatusUnprocessableEntity, "Choose the reason")
-	approval := alice.post(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise", "sign", "yes")...).location()
+	alice.post(page+"/revoke", hiddenIn(form)...).wants(t, http.StatusUnprocessableEntity, "Choose the reason: key-compromise")
+	review := alice.send(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise")...)
+	review.wants(t, http.StatusConflict, "cannot be undone", "reject all certificates below it", "CRLs are switched on", "the reason key-compromise")
+	if strings.Contains(review.text(), "first CRL") {
+		t.Error("a CA that began here is warned of the CRLs of other programs")
+	}
+
+	approval := alice.confirmReview(review).location()
+	alice.get(page).wants(t, http.StatusOK, "a request to revoke it waits")
 	bob.get(approval).wants(t, http.StatusOK, "Revokes", "key-compromise", "cannot be undone", "CRLs are switched on")
 	reminds := func() bool { return strings.Contains(alice.get(paths.Alerts).text(), "is not revoked yet") }
 	early := reminds()

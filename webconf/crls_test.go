@@ -20,13 +20,15 @@ import (
 
 // crlPages returns the pages of a list in each state, for TestEveryPage.
 func crlPages(now time.Time, text string) (list []base.Page) {
-	issued := []issuing.Issued{{Serial: "1f", Subject: text, Until: now, CA: true}, {Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
+	issued := []issuing.Issued{{Serial: "1f", Subject: text, Until: now, CA: true, Request: "r1"},
+		{Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
 	off := issuing.CRLStatus{Slot: "Slot01", Label: text, Fingerprint: "0a"}
 	empty := off
 	empty.Settings = fsm.CRLSettings{On: true, Days: 7}
 	signed := empty
 	signed.Current = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}
 	signed.Unlisted = 1
+	signed.Waiting = 1
 	signed.Certificates = issued
 
 	doubted := signed
@@ -38,7 +40,7 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 	}
 
 	review := issuing.Review{Parts: []issuing.Part{{Name: "Subject", Values: []string{text}}}, Remarks: issuing.Remarks{Warnings: []string{text}}}
-	for _, v := range []certpages.RevokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Review: &review}} {
+	for _, v := range []certpages.RevokeView{{}, {Target: &issued[0]}, {Target: &issued[1], Signs: true}, {Signs: true}} {
 		v.CRLStatus = signed
 		v.Path = "/crl"
 		v.Reasons = base.Choices([]string{"superseded"})
@@ -102,10 +104,11 @@ func TestRevokeInTheConsole(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusUnprocessableEntity, "Choose the reason", "BEGIN CERTIFICATE")
-	review := alice.post(page+"/revoke", "text", chain, "reason", "key-compromise")
-	review.wants(t, http.StatusOK, "Nothing is revoked yet", "reject all certificates below it")
-	approval := alice.post(page+"/revoke", hiddenIn(review)...).location()
+	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusOK, "Review revocation", "BEGIN CERTIFICATE")
+	review := alice.send(page+"/revoke", "reviewed", "yes", "text", chain, "reason", "key-compromise")
+	review.wants(t, http.StatusConflict, "cannot be undone", "reject all certificates below it")
+	approval := alice.confirmReview(review).location()
+	alice.get(page).wants(t, http.StatusOK, "in no CRL yet: 1 revocation", "a request to revoke it waits")
 	bob.get(approval).wants(t, http.StatusOK, "Issuing", "key-compromise", "cannot be undone")
 	bob.approves(approval)
 	alice.get(page).wants(t, http.StatusOK, "Lacks 1 revocation", "in no CRL yet")

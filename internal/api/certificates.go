@@ -112,6 +112,7 @@ func (q CertificateOrder) Merged() issuing.Order {
 var SignCSR = declare[issuing.Signed](Spec{
 	Name: "SignCSR", Summary: "Sign a certificate request",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/sign", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys sign-request"},
 }, exampleSigning)
 
 // PreviewCSR returns what SignCSR would sign, and signs nothing. Pass its digest to SignCSR as
@@ -137,6 +138,7 @@ var exampleSigning = SignCSRRequest{exampleKey, issuing.Signing{
 var ImportCertificate = declare[issuing.Status](Spec{
 	Name: "ImportCertificate", Summary: "Import the certificate of a key",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/import", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys import-certificate", "keys import"},
 }, ImportCertificateRequest{KeyRef: exampleKey, File: []byte("-----BEGIN CERTIFICATE-----\n...")})
 
 // ImportCertificateRequest is the request of ImportCertificate.
@@ -151,6 +153,7 @@ type ImportCertificateRequest struct {
 var PutCertificateBack = declare[issuing.Status](Spec{
 	Name: "PutCertificateBack", Summary: "Put an earlier certificate back",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/put-back", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys put-back-certificate"},
 }, PutCertificateBackRequest{KeyRef: exampleKey, SHA256: "5f3a9c01"})
 
 // PutCertificateBackRequest is the request of PutCertificateBack.

@@ -23,6 +23,7 @@ var GetCRL = declare[issuing.CRLStatus](Spec{
 var SetCRL = declare[issuing.CRLStatus](Spec{
 	Name: "SetCRL", Summary: "Change the settings of a revocation list",
 	Method: put, Path: "/slots/:slot/key/:key/crl", May: fsm.MayManageKeys, Reach: Network,
+	Risky: []string{"keys crl enable", "keys crl disable"},
 }, SetCRLRequest{exampleKey, issuing.CRLChange{On: new(true), Public: new(true)}})
 
 // SetCRLRequest is the request of SetCRL.

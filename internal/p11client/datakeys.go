@@ -1,6 +1,9 @@
 package p11client
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Operations for data keys. They change nothing, and need the proof.
 var (
@@ -60,4 +63,11 @@ type Unwrap struct {
 // Wrapping reports whether the object is an AES key that wraps or unwraps, and has no usage that would open what it has wrapped.
 func (o Object) Wrapping() bool {
 	return o.Class == SecretKey && o.Details.Type == AES && o.Usage&(UseWrap|UseUnwrap) != 0 && o.Usage&(UseEncrypt|UseDecrypt|UseDerive) == 0
+}
+
+// DerivesOn reports whether clients derive on the curve that a name has. Master escrow keys are on P-521, and a client that could derive
+// with one could open the keys in escrow. The whole curve is excluded, because neither the state nor attributes identify a master key that
+// is being created, was removed, or came with a token.
+func DerivesOn(name string) bool {
+	return strings.Contains(name, "256") || strings.Contains(name, "384")
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// A key is present on a node only with all its objects, under their current names. What was deleted there on purpose is listed,
-// and does not count.
+// A key is present on a node only with all its objects, under their current names. What was deleted there is listed, and
+// counts only if it leaves the key without a certificate, which programs such as Java need to find it.
 
 // Incomplete reports whether some node has the key without its current names or objects.
 func (k KeyCoverage) Incomplete() bool { return k.has(incompleteSet) }
@@ -78,6 +78,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		return c.faultsInProtocol3(k, node)
 	}
 
+	entry, _ := c.reports.Copy(node, mine.Fingerprint)
 	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
 		// The certificate was not deleted on purpose: it is still on the token, under an ID that no key has.
 		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
@@ -91,6 +92,10 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 				k.Deleted = map[string][]string{}
 			}
 			k.Deleted[node] = append(k.Deleted[node], describeObject(d))
+			if d.Part == reconcile.PartCertificate && !entry.Certified() && k.Deletion == nil { // otherwise the other nodes follow
+				f.words = append(f.words, describeObject(d)+" was deleted there")
+				f.remedy = "Java and EJBCA do not find the key without it: import it there again, or delete it on the other nodes too"
+			}
 			continue
 		}
 
@@ -102,7 +107,6 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		}
 	}
 
-	entry, _ := c.reports.Copy(node, mine.Fingerprint)
 	if mayBeAside(mine) {
 		for _, o := range entry.Objects {
 			if o.Held() && strings.HasPrefix(o.Label.Digest, reconcile.Aside) {

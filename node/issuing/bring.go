@@ -155,6 +155,7 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 
 	made := i.created(slot, key)
 	made.Label = b.Label
+	made.Limit = deriveWarning(made.Type, b.Decrypt)
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
 		return Created{}, err

@@ -20,6 +20,8 @@ type Brief struct {
 	Ends    time.Time
 	CA      bool
 	CAName  string // of a CA: digest of its subject
+
+	Authority string // digest of the key identifier of its issuer; empty if that is not known
 }
 
 // briefOf returns nil if der cannot be parsed.
@@ -29,7 +31,8 @@ func briefOf(der []byte) *Brief {
 		return nil
 	}
 	return BriefOf(fingerprintIn(c), fsm.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
-		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest()})
+		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest(),
+		Authority: certs.ShortDigest(c.IssuerKeyID())})
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
@@ -41,7 +44,7 @@ func BriefOf(fingerprint string, c fsm.CertificateSummary) *Brief {
 		name = c.CAName
 	}
 	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer,
-		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA, CAName: name}
+		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA, CAName: name, Authority: c.Authority}
 }
 
 // NeedsRenewal reports whether the certificate is a Task, if its key has no later one.

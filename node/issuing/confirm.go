@@ -9,16 +9,17 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Importing a certificate can change the purpose of a key, or invalidate what a CA has issued. This file finds such consequences. The import
-// is refused with an Unconfirmed error until the user repeats it with Consent.Confirm.
+// Importing a certificate can change the purpose of a key, or invalidate what a CA has issued. This file finds such consequences. People
+// confirm them in the review. A request without a review is refused with an Unconfirmed error, unless it has Consent.Confirm.
 
-// Unconfirmed is the error for an import that the user has to confirm.
+// Unconfirmed is the error for an import that a script has to confirm.
 type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
 	After        Certificate
@@ -41,6 +42,39 @@ func (i *Issuing) unconfirmed(h tokenKey, chain []*certs.Certificate, consequenc
 	}
 	return acts.Refusing(u)
 }
+
+// review returns what the review of an import says beyond what the state shows. consequences are those that need confirmation.
+func (h tokenKey) review(chain []*certs.Certificate, consequences []string, consent Consent) (list []local.Consequence) {
+	if len(consequences) > 0 {
+		var sentences []string
+		for _, c := range consequences {
+			sentences = append(sentences, sentence(c))
+		}
+
+		kind := local.Programs
+		if consent.Confirm { // so nobody is asked again
+			kind = local.Next
+		}
+		list = append(list, local.Consequence{Kind: kind, Subject: "Programs that use the key " + h.key.Name(),
+			Text: strings.Join(sentences, " "), Field: "confirm", Confirmed: consent.Confirm})
+	}
+
+	if problem := h.falseIssuer(chain); problem != "" {
+		list = append(list, local.Consequence{Kind: local.Programs, Subject: "Programs that read its chain", Text: sentence(problem)})
+	}
+
+	about := func(c *certs.Certificate) string {
+		return fmt.Sprintf("%s, issued by %s, valid until %s, SHA-256 %.16s.", c.Subject, c.Issuer, day(c.NotAfter), c.SHA256())
+	}
+	list = append(list, local.Consequence{Kind: local.Next, Subject: "The key gets this certificate", Text: about(chain[0])})
+	if len(h.chain) > 0 && !h.has(chain[0]) {
+		list = append(list, local.Consequence{Kind: local.Next, Subject: "Its current certificate is kept, and can be put back", Text: about(h.chain[0])})
+	}
+	return list
+}
+
+// sentence makes a sentence of a clause that begins with an English word.
+func sentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
 
 var purposeNames = map[string]string{fsm.UseCA: "a CA key", fsm.UseOCSP: "an OCSP responder key",
 	fsm.UseOther: "a key for other purposes", fsm.UseEscrow: "a master escrow key"}

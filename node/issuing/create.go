@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/domains/newkeys"
@@ -57,6 +58,8 @@ type Created struct {
 
 	// Warning says why the new key will probably not leave its HSM. The offer of the slot has it beforehand.
 	Warning string `json:"warning,omitempty"`
+	// Limit says why PKCS#11 clients cannot use the key as it was meant.
+	Limit string `json:"limit,omitempty"`
 }
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
@@ -75,6 +78,11 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 	spec, err := spec(ctx, token, slot, n, d)
 	if err != nil {
 		return made, err
+	}
+
+	d.NotExtractable = !spec.Extractable // a review can have confirmed that the device allows nothing else
+	if warning := i.warning(slot, spec.Kind()); warning != "" && spec.Extractable {
+		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "The new key", Text: warning})
 	}
 
 	if spec.Secret() {
@@ -130,6 +138,9 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 	}
 	if err == nil && !d.NotExtractable {
 		made.Warning = i.warning(slot, spec.Kind())
+	}
+	if err == nil {
+		made.Limit = deriveWarning(spec.Kind(), n.Decrypt)
 	}
 	return made, err
 }

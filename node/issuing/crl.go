@@ -35,6 +35,7 @@ type CRLStatus struct {
 	KeyGone   bool `json:"key_gone,omitempty"`   // no node has the key, so no further list can be signed
 	CAInvalid bool `json:"ca_invalid,omitempty"` // the key has no valid CA certificate, so programs cannot verify the list
 	Uncovered int  `json:"uncovered,omitempty"`  // how many revoked certificates are still valid, and have an earlier name of the CA
+	Waiting   int  `json:"waiting,omitempty"`    // how many revocations wait for approval
 
 	Certificates []Issued `json:"certificates"` // those that it has signed or revoked, the latest first
 }
@@ -45,10 +46,13 @@ type CurrentCRL struct {
 	ThisUpdate time.Time `json:"this_update"`
 	NextUpdate time.Time `json:"next_update,omitzero"`
 	Expired    bool      `json:"expired"`
-	Due        bool      `json:"due"` // it expires soon or has expired, is valid for too long, may cover only some certificates, or has an earlier name of the CA
+	Due        bool      `json:"due"` // it expires soon or has expired, is valid for too long, may be incomplete, or does not fit the CA's certificate
 	Entries    int       `json:"entries"`
 	By         string    `json:"by"`
 	Imported   bool      `json:"imported,omitempty"`
+
+	// OtherKeyID is true if it has another key identifier than the CA's certificate, so that programs reject it.
+	OtherKeyID bool `json:"other_key_id,omitempty"`
 }
 
 // Issued is a certificate that a CA key has signed. Of one from an imported list, only the serial number is known.
@@ -60,6 +64,9 @@ type Issued struct {
 	CA      bool      `json:"ca,omitempty"`
 	Revoked *Revoked  `json:"revoked,omitempty"`
 	Listed  bool      `json:"listed,omitempty"` // the current list has its revocation
+
+	// Request is the ID of an open request to revoke it, or to change the reason.
+	Request string `json:"request,omitempty"`
 
 	// Uncovered is true if it was issued under an earlier name of the CA, so that programs do not apply the current list to it.
 	Uncovered bool `json:"uncovered,omitempty"`
@@ -75,10 +82,8 @@ type Revoked struct {
 
 // RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
 func RevokedIn(s *fsm.State, issuer, serial, subject string) *Revoked {
-	if r, revoked := s.RevocationOf(issuer, serial, acts.Line(subject)); revoked {
-		return &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
-	}
-	return nil
+	b := Brief{Issuer: issuer, Serial: serial, Subject: subject}
+	return b.RevocationIn(s)
 }
 
 // CRLPath returns the address of a public list on a node.
@@ -113,11 +118,13 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 		return CRLStatus{}, err
 	}
 	v := CRLSummary(s, l, c.h.Now())
-	v.Certificates = certificatesOf(s, l)
+	waiting := waitingRevocations(s, l, c.h.Now())
+	v.Waiting = len(waiting)
+	v.Certificates = withRequests(certificatesOf(s, l), waiting)
 	return v, nil
 }
 
-// CRLSummary returns the status of a list without its certificates.
+// CRLSummary returns the status of a list without its certificates, and without the revocations that wait.
 func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
 	v := CRLStatus{
@@ -133,6 +140,7 @@ func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 	}
 
 	if list := l.Current; len(list.DER) > 0 {
+		otherKeyID := namesOtherKeyID(s, l)
 		v.Current = &CurrentCRL{
 			Number:     list.Number,
 			ThisUpdate: list.ThisUpdate,
@@ -140,7 +148,8 @@ func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 			By:         list.By,
 			Imported:   list.Imported,
 			Expired:    !list.NextUpdate.IsZero() && now.After(list.NextUpdate),
-			Due:        CRLDue(list, now) || s.Renamed(l) || l.TooLong() || list.Scoped,
+			Due:        CRLDue(list, now) || s.Renamed(l) || otherKeyID || l.TooLong() || list.Scoped,
+			OtherKeyID: otherKeyID,
 			Entries:    certs.CountCRLEntries(list.DER),
 		}
 	}

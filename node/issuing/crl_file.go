@@ -31,10 +31,11 @@ type foundCRL struct {
 	*certs.CRL
 	signed  fsm.SignedCRL
 	entries fsm.CRL // only its Revocations
+	scope   string  // digest of its Scope
 }
 
 func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
-	found := foundCRL{CRL: list, signed: signedCRL(list, der)}
+	found := foundCRL{CRL: list, signed: signedCRL(list, der), scope: certs.ShortDigest([]byte(list.Scope))}
 	var entries []fsm.Revocation
 	for _, e := range list.Entries {
 		entries = append(entries, fsm.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})

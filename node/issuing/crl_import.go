@@ -17,9 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// This file merges the lists that another program has signed with a CA key into the cluster's record of that key. The difficult part is holds.
-// A hold is a temporary revocation (certificateHold). A later list releases it: a delta list by an entry (removeFromCRL), and a full list by
-// omitting it. The scope of a list is its issuing distribution point, and empty if it covers all certificates.
+// This file merges the lists that another program has signed with a CA key into the cluster's record of that key. Holds are in crl_holds.go.
 
 // An Importing has lists that a key has signed earlier.
 type Importing struct {
@@ -97,9 +95,13 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 
 	cmd := d.command(of)
 	s.Spare(&cmd.List)
+	if s.Protocol() < fsm.ProtocolCRLHistory {
+		cmd.Scope = ""
+	}
+
 	merged, err := cmd.Merged(s, s.Index+1, now)
 	if err == nil {
-		cmd.Changes = d.changes(merged, s.Protocol() >= fsm.ProtocolLongCRLs)
+		cmd.Changes = d.changes(merged, s.Protocol())
 		merged, err = cmd.Merged(s, s.Index+1, now)
 	}
 	if s.Protocol() < fsm.ProtocolLongCRLs && errors.Is(err, fsm.Full) {
@@ -125,13 +127,19 @@ func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
 			cmd.List = l.signed
 			cmd.Entries = l.entries.Revocations
-			cmd.List.Scoped = l.Scope != ""
+			cmd.List.Scoped = l.Scope != "" || d.lacksDelta(l) // either way, another list may have further entries
+			cmd.Scope = l.scope
 		}
 	}
 	if highest := slices.MaxFunc(d.lists, func(a, b foundCRL) int { return a.number().Cmp(b.number()) }); highest.signed.Number != cmd.List.Number {
 		cmd.Highest = highest.signed.Number
 	}
 	return cmd
+}
+
+// lacksDelta reports whether a full list names a delta list, and the file has no later list.
+func (d crlImport) lacksDelta(l foundCRL) bool {
+	return l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 })
 }
 
 // strength orders the entries for one certificate: a revocation outlasts any hold, and a hold any release of another hold.
@@ -146,8 +154,8 @@ func strength(r fsm.Revocation) int {
 }
 
 // changes returns the entries that must be added to merged, or altered in it, so that it reflects all lists together. merged is the record
-// after the import of the new current list alone. alters is false while older nodes run, which can only add entries.
-func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocation) {
+// after the import of the new current list alone. Before fsm.ProtocolLongCRLs, entries can only be added.
+func (d crlImport) changes(merged fsm.CRL, protocol int) (changes []fsm.Revocation) {
 	type claim struct {
 		fsm.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
@@ -165,14 +173,17 @@ func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocatio
 	}
 
 	for _, r := range d.record.Revocations {
-		// Once Keyferry has signed the current list, the record no longer shows which list a hold came from. If the file has the same hold,
-		// the file alone decides.
+		// Once Keyferry has signed the current list, the record may not show which list a hold came from. If the file has the same hold, the
+		// file alone decides.
 		if d.imported != nil || !d.repeats(r) {
 			consider(r, d.sourceOf(r), false)
 		}
 	}
 
 	for _, l := range d.lists {
+		if protocol >= fsm.ProtocolCRLHistory && d.record.SignedHere(l.signed.DER) { // the record has its entries, or later ones
+			continue
+		}
 		for _, r := range l.entries.Revocations {
 			own, _ := d.record.Revocation(r.Serial)
 			consider(r, l, own.By == "" && (d.current == nil || l.compare(*d.current) > 0))
@@ -183,44 +194,14 @@ func (d crlImport) changes(merged fsm.CRL, alters bool) (changes []fsm.Revocatio
 		want := strongest[serial]
 		r, has := merged.Revocation(serial)
 		differs := r.Reason != want.Reason && (r.Reason == fsm.ReasonHold || want.news)
-		if (!has && want.Reason != fsm.ReasonRelease) || (has && alters && differs) {
+		// The release of a hold that the record lacks is remembered, so that an earlier list cannot add the hold later.
+		adds := want.Reason != fsm.ReasonRelease || (protocol >= fsm.ProtocolCRLHistory && !merged.HoldEnded(want.Revocation))
+		if (!has && adds) || (has && differs && protocol >= fsm.ProtocolLongCRLs) {
 			changes = append(changes, want.Revocation)
 		}
 	}
 
 	return changes
-}
-
-// repeats reports whether the file has the same hold as an entry of the record.
-func (d crlImport) repeats(hold fsm.Revocation) bool {
-	return hold.Reason == fsm.ReasonHold && slices.ContainsFunc(d.lists, func(l foundCRL) bool {
-		r, _ := l.entries.Revocation(hold.Serial)
-		return r.Reason == fsm.ReasonHold && r.Time.Equal(hold.Time)
-	})
-}
-
-// sourceOf returns the list from which an entry of the record comes. If the current list lacks the entry, it returns a stand-in without a
-// scope, which has the time and the number of the current list.
-func (d crlImport) sourceOf(r fsm.Revocation) foundCRL {
-	unknown := foundCRL{CRL: new(certs.CRL), signed: fsm.SignedCRL{Issuer: d.record.Issuer}}
-	if d.current != nil && d.record.Lists(r) {
-		return *d.current
-	} else if d.current != nil {
-		unknown.ThisUpdate = d.current.ThisUpdate
-		unknown.Number = d.current.Number
-	}
-	return unknown
-}
-
-// releases reports whether a list of another program ends a hold that was found in the list in. That list must be later, and have the same
-// issuer name. It must either release the hold by an entry, or be a full list that covers the certificate and omits it.
-func (d crlImport) releases(hold fsm.Revocation, in foundCRL) bool {
-	ends := func(l foundCRL) bool {
-		r, has := l.entries.Revocation(hold.Serial)
-		return l.compare(in) > 0 && l.signed.Issuer == in.signed.Issuer && !l.ThisUpdate.Before(hold.Time) &&
-			((has && r.Reason == fsm.ReasonRelease) || (!has && l.Base == nil && (l.Scope == "" || l.Scope == in.Scope)))
-	}
-	return slices.ContainsFunc(d.lists, ends) || (d.imported != nil && ends(*d.imported))
 }
 
 // review describes an import. Its parts depend only on the file, so that an approval stays valid.
@@ -316,9 +297,11 @@ func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 			}
 		}
 
-		if l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 }) {
+		if d.lacksDelta(l) {
 			warn("The %s names a delta CRL, which may have later revocations. Import both in one file.", l)
-			if d.record.Settings.Automatic {
+			if d.record.Settings.Automatic && after.Current.Scoped {
+				warn("Automatic renewal waits until a person has signed the next CRL.")
+			} else if d.record.Settings.Automatic {
 				warn("A node may sign a new CRL at once, because automatic renewal is on.")
 			}
 		}

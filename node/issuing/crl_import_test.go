@@ -181,8 +181,8 @@ func TestImportNamesOtherObjects(t *testing.T) {
 	}
 }
 
-func TestHoldIsReleasedAfterKeyferryHasSigned(t *testing.T) {
-	s := stateWithCA(t, fsm.Protocol)
+func TestHoldIsReleasedWithAnOlderNode(t *testing.T) {
+	s := stateWithCA(t, fsm.ProtocolLongCRLs)
 	held := oldList{number: 7, entries: map[int64]int{1: fsm.ReasonHold}}
 	importInto(t, s, Importing{File: held.der(t)})
 	l := s.CRLs["key"]

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -73,6 +74,7 @@ func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error
 func (c CRLs) Revoke(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r Revoking) (Review, error) {
 	cmd, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
 	if err == nil {
+		showWarnings(ctx, "The certificate", review.Warnings)
 		_, err = c.h.Cluster.Apply(ctx, cmd, actor)
 	}
 	return review, err
@@ -102,9 +104,22 @@ func (c CRLs) RevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerpr
 	if err != nil {
 		return review, "", err
 	}
+
+	showWarnings(ctx, "The certificate", review.Warnings)
+	showWarnings(ctx, "The new CRL", d.plan(c.h.Now()).Warnings)
+	local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
+		Text: fmt.Sprintf("It gives the reason %s, and is valid for %s.", fsm.RevocationReasons[d.revokes.Entry.Reason], acts.Plural(d.record.Settings.Days, "day"))})
+
 	p, err := c.signDraft(ctx, actor, d, "")
 	review.Warnings = append(review.Warnings, p.Warnings...)
 	return review, p.Number, err
+}
+
+// showWarnings adds the warnings about a revocation to its review. Scripts get them with the result.
+func showWarnings(ctx context.Context, subject string, warnings []string) {
+	if len(warnings) > 0 {
+		local.Show(ctx, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
+	}
 }
 
 // draftSignedRevocation returns the list as it will be after the revocation.

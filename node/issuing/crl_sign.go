@@ -34,6 +34,7 @@ type crlDraft struct {
 	signer    crypto.Signer
 	algorithm []byte
 	revokes   fsm.ActRevocation // the revocation that the signing act will add, if any; record already includes it
+	newCA     bool              // no other program can have signed lists with the key
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
@@ -58,6 +59,11 @@ func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fi
 	if s.CAName(d.record) != d.key.chain[0].Subject.Digest() { // the list would be due again at once
 		return d, acts.Refuse("the CA has a newer certificate with another name on another node: sign the CRL there, or import that certificate here")
 	}
+	if latest := s.CACertificate(d.record).KeyID; actor.Kind == fsm.ByNode && latest != "" && latest != certs.ShortDigest(d.key.chain[0].Extensions.KeyID()) {
+		return d, acts.Refuse("the CA has a newer certificate with another key identifier on another node, which signs the CRL")
+	}
+
+	d.newCA = c.beganHere(s, d.key)
 	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {
 		return d, err
 	}
@@ -70,6 +76,29 @@ func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fi
 		return d, acts.Refuse("the key %s cannot sign CRLs: %v", d.key.key.Name(), err)
 	}
 	return d, nil
+}
+
+// beganHere reports whether a CA is known to have begun in this cluster, and to serve no other program: its key was generated on this token,
+// it got its only certificate after the cluster first saw the key, and the slot has neither clients nor applications.
+func (c CRLs) beganHere(s *fsm.State, h tokenKey) bool {
+	fingerprint := keyforms.Fingerprint(h.key)
+	since := s.Keys[h.slot][c.h.Name()].Keys[fingerprint].Since
+	earlier, err := c.kept(h, fsm.KeptEarlier, fsm.KeptRemoved)
+	if err != nil || len(earlier) > 0 || !h.key.Local || since.IsZero() || h.chain[0].NotBefore.Add(backdate).Before(since.Truncate(time.Second)) {
+		return false
+	}
+
+	for _, client := range s.SigningClients {
+		if client.Slot == h.slot {
+			return false
+		}
+	}
+	for _, app := range s.Apps {
+		if slices.Contains(app.Slots, h.slot) {
+			return false
+		}
+	}
+	return true
 }
 
 // plan describes the draft. Nothing in its parts depends on the time or the number, so that an approval holds the next day.
@@ -115,7 +144,7 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 
 	p.add("Signature algorithm", certs.AlgorithmName(d.algorithm))
 	p.add("Signed with", keyInSlot(d.key.actKey().Label, l.Slot))
-	if len(l.Current.DER) == 0 {
+	if len(l.Current.DER) == 0 && !d.newCA {
 		p.Warnings = append(p.Warnings, "This is the first CRL that Keyferry knows for this key. "+
 			"If the key has signed CRLs elsewhere, import the last one, or its revocations are lost.")
 	}
@@ -310,9 +339,9 @@ func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
 		return 0, false
 	}
 	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)
-	// A list is not due in the first half of its validity, unless it lacks revocations, has an earlier name of the CA, or is valid for too
-	// long.
-	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) && !l.TooLong() {
+	// A list is not due in the first half of its validity, unless it lacks revocations, does not fit the CA's certificate, or is valid for
+	// too long.
+	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) && !namesOtherKeyID(s, l) && !l.TooLong() {
 		return 0, false
 	}
 	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {

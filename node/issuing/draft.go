@@ -68,7 +68,7 @@ func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate,
 	hosts := certs.Hosts.Get(c.Extensions)
 	switch {
 	case old != nil && bytes.Equal(c.Subject, old.Subject):
-	case useOf(c) == ForTLS && len(hosts) > 0 && (name == "" || (old == nil && name == h.proposedName())): // CAs reject a name that is no host
+	case useOf(c) == ForTLS && len(hosts) > 0 && name == "":
 		c.Subject = c.Subject.With(certs.CommonName, clipped(hosts[0], maxCommonName))
 	case name == "" && (old == nil || old.Subject.CommonName() != "" || c.Subject.Empty()):
 		return nil, nil, fieldError{"common_name", invalid("enter a name")}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -23,7 +24,7 @@ type Consent struct {
 const NoCertificate = "none"
 
 // Import puts the certificate that a CA has signed on the token, with those of its issuers. They may come in any order, and issuers also
-// later. An import that needs confirmation is refused with an *Unconfirmed.
+// later. Without a review, an import that needs confirmation is refused with an *Unconfirmed.
 func (i *Issuing) Import(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte) error {
 	return i.ImportWith(ctx, actor, slot, fingerprint, file, Consent{})
 }
@@ -104,7 +105,9 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	if len(consequences) > 0 && !consent.Confirm {
+
+	reviewed := local.Show(ctx, h.review(chain, consequences, consent)...)
+	if len(consequences) > 0 && !consent.Confirm && !reviewed {
 		return i.unconfirmed(h, chain, consequences)
 	}
 

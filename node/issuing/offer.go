@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
@@ -163,13 +164,21 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		s.Usage |= decryptUsage(s.Type)
 	}
 
-	var u acts.Unconfirmed
-	u.Unless(d.NotExtractable || !t.Stays, "not_extractable",
-		fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
-			"so it may be lost with the device", slot, t.Words))
-	if err := u.Refusal(); err != nil {
+	if !t.Stays {
+		if d.NotExtractable {
+			local.Show(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Text: "It is non-extractable, so Keyferry can neither copy it nor back it up"})
+		}
+		return s, nil
+	}
+
+	err = local.Confirm(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: d.NotExtractable,
+		Text: fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
+			"so it may be lost with the device", slot, t.Words)})
+	if err != nil {
 		return s, fieldError{"not_extractable", err}
 	}
+
+	s.Extractable = false
 	return s, nil
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/selftests"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // warning says why a new key of a kind, such as "EC P-256", may never leave the token of a slot, according to its last self-test.
@@ -57,4 +59,13 @@ func (o Offer) WarningFor(name string) string {
 		}
 	}
 	return ""
+}
+
+// deriveWarning says that clients cannot decrypt with a new key of a kind, if it is meant for that. Otherwise it is empty.
+func deriveWarning(kind string, decrypt bool) string {
+	if !decrypt || !strings.HasPrefix(kind, pubkey.EC+" ") || p11client.DerivesOn(kind) {
+		return ""
+	}
+	return fmt.Sprintf("PKCS#11 clients cannot derive or decrypt with this %s key. They derive only on curves of 256 or 384 bits, "+
+		"which protects master escrow keys. For them, use a key on P-256 or P-384.", kind)
 }

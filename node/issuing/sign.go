@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -65,6 +66,10 @@ func proposal(r *certs.Request) Wanted {
 	return w
 }
 
+// becomesCA is for a request that gets a CA certificate only because it asks for one.
+const becomesCA = "The request asks for a CA certificate, and gets one because no purpose was given. Its key can certify any other key in the " +
+	"name of this CA. If that is not meant, give the purpose, and revoke a certificate that was already signed."
+
 // PreviewSigning returns what SignRequest would sign.
 func (i *Issuing) PreviewSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (Plan, error) {
 	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
@@ -92,6 +97,10 @@ func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, finger
 	act, err := d.act(actor, s.Planned)
 	if err != nil {
 		return Signed{}, err
+	}
+
+	if s.Use == "" && d.cert.IsCA() {
+		local.Show(ctx, local.Consequence{Kind: local.Access, Subject: d.cert.Subject.String(), Text: becomesCA})
 	}
 
 	var chain []*certs.Certificate
@@ -146,6 +155,10 @@ func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, finge
 	}
 	if err := d.complete(w, i.h.Now()); err != nil {
 		return nil, err
+	}
+
+	if s.Use == "" && d.cert.IsCA() {
+		d.warn(becomesCA)
 	}
 
 	d.explainRequest(r)

@@ -70,6 +70,12 @@ func (s Status) ChainPEM() string {
 	return b.String()
 }
 
+// NameIsLabel reports whether the name in Next is only the key's label. A server's certificate should have its host name instead, which it
+// gets if no name is given.
+func (s Status) NameIsLabel() bool {
+	return len(s.Chain) == 0 && s.Next.Name == clipped(s.Label, maxCommonName)
+}
+
 // Status returns the certificate status of a key on this node.
 func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status, error) {
 	h, err := i.find(ctx, slot, fingerprint)
@@ -151,11 +157,12 @@ func (h tokenKey) problem() string {
 		return fmt.Sprintf("the certificate of %s names itself as its issuer, but was not signed by its own key", last.Subject)
 	}
 
-	return ""
+	return h.falseIssuer(h.chain)
 }
 
 func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
-	return RevokedIn(i.h.State(), c.Issuer.Digest(), c.Serial.Text(16), c.Subject.String())
+	b := Brief{Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16), Subject: c.Subject.String(), Authority: certs.ShortDigest(c.IssuerKeyID())}
+	return b.RevocationIn(i.h.State())
 }
 
 func describe(c *certs.Certificate) Certificate {

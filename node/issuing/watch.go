@@ -161,7 +161,7 @@ func chainRevoked(s *fsm.State, b *Brief, named map[string][]*Brief, seen map[*B
 	}
 	seen[b] = false // CAs can certify each other
 	issuers := named[b.Issuer]
-	seen[b] = RevokedIn(s, b.Issuer, b.Serial, b.Subject) != nil ||
+	seen[b] = b.RevocationIn(s) != nil ||
 		(b.Issuer != b.CAName && len(issuers) > 0 && !slices.ContainsFunc(issuers, func(o *Brief) bool { return !chainRevoked(s, o, named, seen) }))
 	return seen[b]
 }

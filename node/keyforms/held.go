@@ -57,7 +57,7 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 	}
 
 	if protocol >= fsm.ProtocolSummaries {
-		h.Summaries = summaries(key, beside)
+		h.Summaries = summaries(key, beside, protocol)
 		h.Protected = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted
 		h.Born = key.Born
 	}

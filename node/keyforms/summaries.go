@@ -15,11 +15,11 @@ import (
 )
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others.
-func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSummary] {
+func summaries(key hsm.Key, beside []hsm.Certificate, protocol int) fsm.List[fsm.CertificateSummary] {
 	var list []fsm.CertificateSummary
 	for _, c := range beside {
 		if bytes.Equal(c.ID, key.ID) {
-			list = append(list, summary(key, c.DER))
+			list = append(list, summary(key, c.DER, protocol))
 		}
 	}
 
@@ -40,20 +40,30 @@ func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSu
 	return fsm.ListOf(list[:min(len(list), fsm.MaxSummaries)]...)
 }
 
-func summary(key hsm.Key, der []byte) fsm.CertificateSummary {
+func summary(key hsm.Key, der []byte, protocol int) fsm.CertificateSummary {
 	c, err := certs.Parse(der)
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
 		return fsm.CertificateSummary{SHA256: Digest(der), Unreadable: true}
 	}
+
 	use, _ := pubkey.UseOfCertificate(der)
 	caName := ""
 	if c.IsCA() {
 		caName = c.Subject.Digest()
 	}
-	return fsm.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+	s := fsm.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
 		Issuer: c.Issuer.Digest(), CAName: caName,
 		Serial: text.Clip(c.Serial.Text(16), fsm.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
 		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
+	if protocol < fsm.ProtocolKeyIDs {
+		return s
+	}
+
+	s.Authority = certs.ShortDigest(c.IssuerKeyID())
+	if c.IsCA() {
+		s.KeyID = certs.ShortDigest(c.Extensions.KeyID())
+	}
+	return s
 }
 
 // encodable reports whether JSON can hold a time. A time zone in a certificate can move it beyond the year 9999.

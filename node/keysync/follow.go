@@ -197,13 +197,23 @@ func certificatesWithID(o hsm.Objects, id []byte) [][]byte {
 	return list
 }
 
-// incoming returns a key of the package without the CA certificates that have since been replaced or removed.
+// incoming returns a key of the package without the CA certificates that have since been replaced or removed. The first automatic copy of a
+// key also comes without the certificates that are being removed from all nodes.
 func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
+	me := r.y.h.Name()
+	fp := k.Fingerprint()
+	header := r.pkg.Head.Header
+	state := r.y.h.State()
+	_, has := state.Keys[r.slot][me].Keys[fp]
+	first := !has && state.Packages[header.ID].Auto
+
 	in, err := keyforms.Incoming(k)
 	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool {
 		digest := entries.Digest(c.DER)
-		me := r.y.h.Name()
-		return !bytes.Equal(c.ID, in.ID) && (r.reports.Removed(me, digest) || r.reports.Goal(me, k.Fingerprint()).Outdated(digest))
+		if first && r.reports.Withdrawn(header.Source, fp, digest) {
+			return true
+		}
+		return !bytes.Equal(c.ID, in.ID) && (r.reports.Removed(me, digest) || r.reports.Goal(me, fp).Outdated(digest))
 	})
 	return in, err
 }

@@ -37,13 +37,6 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	})
 }
 
-// derivesOn reports whether clients derive on the curve that a name has. Master escrow keys are on P-521, and a client that could derive
-// with one could open the keys in escrow. The whole curve is excluded, because neither the state nor attributes identify a master key that
-// is being created, was removed, or came with a token.
-func derivesOn(name string) bool {
-	return strings.Contains(name, "256") || strings.Contains(name, "384")
-}
-
 const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
@@ -54,7 +47,7 @@ func deriveWarning(s *fsm.State, c fsm.SigningClient, h fsm.Held, name string) s
 	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
 	switch {
 	case !may && !c.May(fsm.RightDecrypt): // the client is not meant to derive
-	case derives && !derivesOn(h.Type):
+	case derives && !p11client.DerivesOn(h.Type):
 		return fmt.Sprintf("the key %q has the type %s: %s", name, h.Type, curvesToDerive)
 	case derives && !may:
 		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, fsm.RightDerive)
@@ -68,7 +61,7 @@ func (k *key) checkDerive() error {
 	if k.Type != pubkey.EC || k.Usage&hsm.UseDerive == 0 {
 		return unusable("the key %s is not an EC key with CKA_DERIVE: create one that is also for decryption", k.Name())
 	}
-	if !derivesOn(k.Curve) {
+	if !p11client.DerivesOn(k.Curve) {
 		return unusable("the key %s is on %s: %s", k.Name(), k.Curve, curvesToDerive)
 	}
 	if err := k.checkUsable(hsm.UseDerive); err != nil {

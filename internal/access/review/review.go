@@ -112,6 +112,7 @@ func (c *comparison) run() Review {
 	c.listUncopied()
 	c.describeAction()
 	c.compareCluster()
+	c.compareCRLs()
 	c.listLocal()
 	c.listLosses()
 	c.listRemovals()

@@ -60,6 +60,9 @@ type CRL struct {
 
 	// Paused is set if the list was switched off since then, so that another program may have signed lists with the key.
 	Paused bool `json:"paused,omitempty"`
+
+	LastImport ImportedCRL `json:"last_import,omitzero" since:"7"`  // it stays when Keyferry signs the next list; see crl_holds.go
+	EndedHolds []EndedHold `json:"ended_holds,omitempty" since:"7"` // the oldest first
 }
 
 // A Revocation is one entry of a CRL.
@@ -168,9 +171,14 @@ func (s *State) checkListed(slot, fp string) error {
 // If s is a view without some isolated slots (view.go), the lists of those slots are still searched, because revocations are meant to be
 // published.
 func (s *State) RevocationOf(issuer, serial, subject string) (found Revocation, revoked bool) {
+	return s.RevocationAmong(issuer, serial, subject, func(CRL) bool { return true })
+}
+
+// RevocationAmong is RevocationOf for the lists whose keys may have signed the certificate.
+func (s *State) RevocationAmong(issuer, serial, subject string, maySign func(CRL) bool) (found Revocation, revoked bool) {
 	for _, l := range s.Whole().CRLs {
 		r, has := l.Revocation(serial)
-		if has && r.Issuer == issuer && cmp.Or(r.Subject, subject) == subject && (!revoked || r.Time.Before(found.Time)) {
+		if has && r.Issuer == issuer && cmp.Or(r.Subject, subject) == subject && (!revoked || r.Time.Before(found.Time)) && maySign(l) {
 			found = Revocation{Issuer: issuer, Serial: serial, Reason: r.Reason, Time: r.Time}
 			revoked = true
 		}

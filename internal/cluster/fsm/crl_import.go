@@ -26,6 +26,8 @@ type ImportCRL struct {
 	Changes []Revocation `json:"changes,omitempty" since:"6"`
 	Highest string       `json:"highest,omitempty" since:"6"` // the highest CRL number of those other lists
 	Staged  int          `json:"staged,omitempty" since:"6"`  // how many StageCRL commands precede this one
+
+	Scope string `json:"scope,omitempty" since:"7"` // digest of the issuing distribution point of List
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }
@@ -41,7 +43,7 @@ func (c *ImportCRL) validate() error {
 			return err
 		}
 	}
-	return check(c.Of.validate(), checkToken("act id", c.Act), checkCRLNumber(c.Highest),
+	return check(c.Of.validate(), checkToken("act id", c.Act), checkCRLNumber(c.Highest), checkText("digest of the scope", c.Scope, maxText),
 		checkEach(c.Entries, Revocation.validate), checkEach(c.Changes, validateChange))
 }
 
@@ -82,7 +84,12 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
 	}
 
-	l.Revocations = c.withEntries(old, latest, version)
+	remembers := s.Protocol() >= ProtocolCRLHistory
+	own := remembers && old.SignedHere(c.List.DER) // it has nothing that the record does not know, and stays as it was signed
+	if !own {
+		l.Revocations = c.withEntries(old, latest, version)
+	}
+
 	l.Version = version
 	l.Number = highest(old.Number, c.List.Number, c.Highest)
 	l.Revocations = c.withChanges(l, s.CAName(old))
@@ -96,12 +103,22 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 		return l, refuse("crl-too-long", n, limit)
 	}
 
+	if remembers {
+		l.EndedHolds = l.withEndedHolds(c.Changes)
+	}
 	if latest {
 		l = s.confirmed(l, now)
-		l.Current = c.List
-		l.Current.Covers = 0
-		l.Current.Imported = true
-		l.Current.By = ""
+	}
+	if !latest || own {
+		return l, nil
+	}
+
+	l.Current = c.List
+	l.Current.Covers = 0
+	l.Current.Imported = true
+	l.Current.By = ""
+	if remembers {
+		l.LastImport = ImportedCRL{Issuer: c.List.Issuer, Scope: c.Scope, Number: c.List.Number, ThisUpdate: c.List.ThisUpdate}
 	}
 	return l, nil
 }

@@ -34,7 +34,7 @@ type SignedCRL struct {
 	By         string    `json:"by,omitempty"`       // apply sets it
 	Imported   bool      `json:"imported,omitempty"` // apply sets it
 
-	Scoped bool `json:"scoped,omitempty" since:"6"` // it has an issuing distribution point, so programs may not apply it to all certificates
+	Scoped bool `json:"scoped,omitempty" since:"6"` // it has an issuing distribution point, or lacks its delta list, so it may be incomplete
 }
 
 func (l SignedCRL) validate() error {

@@ -25,7 +25,8 @@ func crlsAll(s *State) {
 	s.Issued = []IssuedCertificate{{"payments", "key-1", "name", "1f", "CN=a", epoch, true, epoch}}
 	s.CRLs = map[string]CRL{"key-1": {"payments", "key-1", CRLSettings{true, 30, true, true}, "name", []byte{1},
 		[]Revocation{{"name", "1f", 1, epoch, epoch, "CN=a", "account/anna", 3}}, 3, "7",
-		SignedCRL{[]byte{2}, "name", "7", epoch, epoch, 3, "account/anna", true, true}, "generation", true}}
+		SignedCRL{[]byte{2}, "name", "7", epoch, epoch, 3, "account/anna", true, true}, "generation", true,
+		ImportedCRL{"name", "scope", "6", epoch}, []EndedHold{{"2f", epoch}}}}
 	s.CRLParts = []CRLPart{{"act", []byte{3}, s.CRLs["key-1"].Revocations, s.CRLs["key-1"].Revocations}}
 }
 

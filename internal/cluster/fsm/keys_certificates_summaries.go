@@ -7,6 +7,9 @@ import "time"
 // ProtocolSummaries is the first protocol in which nodes report what the certificates of their keys say.
 const ProtocolSummaries = 5
 
+// ProtocolKeyIDs is the first protocol in which those reports have key identifiers.
+const ProtocolKeyIDs = 7
+
 // Limits of the summaries in one Held. A key has one certificate, or two during a renewal.
 const (
 	MaxSummaries = 4
@@ -27,6 +30,9 @@ type CertificateSummary struct {
 	OCSP       bool      `json:"ocsp,omitempty"`           // it is for an OCSP responder
 	Foreign    bool      `json:"of_another_key,omitempty"` // it has the ID of the key, but certifies another one
 	Unreadable bool      `json:"unreadable,omitempty"`     // only its SHA-256 is known
+
+	KeyID     string `json:"key_id_digest,omitempty" since:"7"`    // of the key identifier of a CA, which its lists must name
+	Authority string `json:"authority_digest,omitempty" since:"7"` // of the key identifier of its issuer
 }
 
 // use returns the purpose that the certificate states for the key, in the form of Held.Use.
@@ -44,7 +50,7 @@ func checkSummaries(list []CertificateSummary) error {
 	for _, c := range list {
 		if err := check(checkHash("SHA-256 of a certificate", c.SHA256), checkText("subject of a certificate", c.Subject, maxText),
 			checkText("common name", c.Name, maxText), checkText("serial number", c.Serial, MaxSerial),
-			checkText("digests of the names", c.Issuer+c.CAName, maxText)); err != nil {
+			checkText("digests of the names", c.Issuer+c.CAName+c.KeyID+c.Authority, maxText)); err != nil {
 			return err
 		}
 	}

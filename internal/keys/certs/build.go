@@ -208,15 +208,6 @@ func withinLimits(limits []byte) ([]byte, error) {
 	}
 }
 
-// KeyIDOf computes a key identifier by the first method of RFC 7093.
-func KeyIDOf(publicKey []byte) []byte {
-	_, rest := first(publicKey)
-	bits := contents(rest)
-	bits.Skip(1)
-	sum := sha256.Sum256(bits)
-	return sum[:20]
-}
-
 // ChooseAllowed is ChooseAlgorithm for a key that its device limits to some algorithms.
 func ChooseAllowed(publicKey, earlier []byte, allows func(crypto.SignerOpts) bool) ([]byte, error) {
 	usual, err := ChooseAlgorithm(publicKey, earlier)

@@ -36,6 +36,7 @@ type CRL struct {
 	Entries                []CRLEntry
 
 	// ParseCRL sets these.
+	KeyID    []byte   // of its issuer; may be empty
 	Base     *big.Int // of a delta list: the number of the list since which it has the changes
 	HasDelta bool     // it names a delta list
 	Scope    string   // its issuing distribution point in DER; with one, it may cover only some certificates
@@ -75,6 +76,14 @@ func CountCRLEntries(der []byte) (n int) {
 	return n
 }
 
+// CRLKeyID returns the authority key identifier of a list in DER, or nil. It is fast, because it does not parse the entries.
+func CRLKeyID(der []byte) []byte {
+	if l, _, ok := readCRL(der); ok {
+		return l.KeyID
+	}
+	return nil
+}
+
 // readCRL reads all of a list but its entries.
 func readCRL(der []byte) (l *CRL, entries cryptobyte.String, ok bool) {
 	l = new(CRL)
@@ -103,6 +112,7 @@ func readCRL(der []byte) (l *CRL, entries cryptobyte.String, ok bool) {
 
 	scope, _ := extensions.Get(issuingPoint)
 	l.Scope = string(scope.Value)
+	l.KeyID = extensions.Authority().KeyID
 	l.HasDelta = extensions.Has(freshestCRL)
 	l.noteUnknown(extensions, crlNumber, deltaIndicator, issuingPoint, freshestCRL, AuthorityKeyID, IssuerNames)
 	return l, entries, true

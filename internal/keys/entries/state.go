@@ -143,6 +143,14 @@ func (s *Slot) Removed(node, digest string) bool {
 	return s.removed[node][digest]
 }
 
+// Withdrawn reports whether a certificate in a package from a node must not come with the first copy of a key: the node is ordered to remove
+// it, or has removed the key's last certificate since, and no node keeps it. Nothing would remove it from the new copy again.
+func (s *Slot) Withdrawn(source, fp, digest string) bool {
+	theirs, _ := s.Copy(source, fp)
+	removed := theirs.Object(digest).Removed != 0 && !theirs.Certified()
+	return s.held[source].Removes(digest) || (removed && !s.all(fp).Object(digest).Held())
+}
+
 // owned reports whether a certificate belongs to a key with this ID, as its own and not as an issuer.
 func (s *Slot) owned(node, id, digest string) bool {
 	for fp, h := range s.held[node].Keys {

@@ -39,3 +39,29 @@ func TestOrderedRemovalIsNoGoal(t *testing.T) {
 		t.Errorf("with an order: %v, sent %t", differences, sent)
 	}
 }
+
+func TestFirstCopyLacksWithdrawnCertificates(t *testing.T) {
+	now := time.Now()
+	slot := statetest.Slot(0)
+	source := statetest.Node(0)
+	key := statetest.Key(slot, 0, now)
+	digest := string(key.Certs)
+	withdrawn := func(s *fsm.State) bool {
+		return entries.In(s, s.Slots[slot], now).Withdrawn(source, key.Fingerprint, digest)
+	}
+
+	bare := key
+	bare.Certs = ""
+	bare.Entry = reconcile.Entry{ID: reconcile.Name{Digest: "id"}, Objects: []reconcile.Object{{Digest: digest, Removed: 9}}}.Encode()
+	alone := statetest.New(1, 1, 1, now)
+	ordered := statetest.WithInventory(alone, slot, source, func(i *fsm.Inventory) {
+		i.Orders = map[string]fsm.CertificateOrder{digest + strings.Repeat("0", 64-fsm.CertDigest): {Key: key.Fingerprint}}
+	})
+
+	if withdrawn(alone) || withdrawn(statetest.WithKey(statetest.New(2, 1, 1, now), slot, source, bare)) {
+		t.Error("a certificate that a node keeps is withdrawn")
+	}
+	if !withdrawn(ordered) || !withdrawn(statetest.WithKey(alone, slot, source, bare)) {
+		t.Error("a certificate that is being removed, or has been, comes with the key")
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -51,6 +52,23 @@ func (c Encoded) Removed() (digests []string) {
 	for _, o := range c.Decode().Objects {
 		if !o.Held() {
 			digests = append(digests, o.Digest)
+		}
+	}
+	return digests
+}
+
+// LostIssuers returns the digests of the issuers that were deleted from the token, that the chain still needs, and that no other certificate
+// has replaced. It is quick if there are none.
+func (c Encoded) LostIssuers() (digests []string) {
+	if !strings.Contains(c.text, `"dropped":`) {
+		return nil
+	}
+
+	e := c.Decode()
+	for _, i := range e.Dropped {
+		i.Beside = false // only the names show whether it has issued a certificate of the chain
+		if e.needs(i) && !slices.ContainsFunc(e.Issuers, func(now Issuer) bool { return now.Subject == i.Subject }) {
+			digests = append(digests, i.Digest)
 		}
 	}
 	return digests

@@ -1,5 +1,5 @@
 // This file answers C_DeriveKey, C_WrapKey and C_UnwrapKey. Derived and unwrapped keys are only records, so they outlive any node. A
-// derived key has its value, for the program to read. An unwrapped key has the wrapped bytes, which go to a node with each use.
+// derived key has its value, to read or to use. An unwrapped key has the wrapped bytes, which go to a node with each use.
 
 package cryptoki
 
@@ -114,7 +114,9 @@ func (c *call) derive() error {
 		return refusal(pkcs11.CKR_TEMPLATE_INCONSISTENT, "CKA_VALUE_LEN must fit the type of the key, and the %d bytes of the secret", len(secret))
 	}
 
-	o.Value, o.Details.Bits = secret[len(secret)-int(size):], 8*int(size) // PKCS#11 drops leading bytes
+	o.Value = secret[len(secret)-int(size):] // PKCS#11 drops leading bytes
+	o.Details.Bits = 8 * int(size)
+	o.Usage = usageOfDerived(t, typ)
 	c.replySessionObject(o, newHandle, t.asked(o.Class))
 	return nil
 }

@@ -64,6 +64,10 @@ func testDeriving(p program) {
 		p.Errorf("the secret is %x", got)
 	}
 
+	forbidden, err := derive(pkcs11.CKD_NULL, partner.Point(), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES), attr(pkcs11.CKA_ENCRYPT, false))
+	p.ok(err)
+	p.usesDerived(short, whole, forbidden)
+
 	for _, a := range []*pkcs11.Attribute{onToken, attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, false), attr(pkcs11.CKA_VALUE_LEN, 33)} {
 		p.want(pkcs11.CKR_TEMPLATE_INCONSISTENT, second(derive(pkcs11.CKD_NULL, partner.Point(), a)))
 	}

@@ -55,6 +55,7 @@ type operation struct {
 	Message  []byte `cbor:"16,keyasint,omitempty"`
 
 	Wrapped *p11client.Wrapped `cbor:"20,keyasint,omitempty"` // instead of Key
+	Derived []byte             `cbor:"21,keyasint,omitempty"` // likewise: the value of a derived key
 }
 
 // resultSize returns the size of a key's signatures and ciphertexts.
@@ -103,7 +104,7 @@ func (c *call) initOperation(k operationKind) error {
 	}
 
 	storeRecord(c, recordOperation, op)
-	c.reusable = op.IV == nil // the node checks the key and the login when they are used; an IV does not come again
+	c.reusable = op.IV == nil && op.Derived == nil // a node checks its key and the login when they are used; an IV does not come again
 	return nil
 }
 

@@ -1,5 +1,5 @@
-// This file has the operations with AES and HMAC keys. Secret keys stay in the HSMs, so every operation with one goes to a node. GCM
-// and HMAC collect their input, and send it in one request. CBC sends whole blocks as they come, and the agent pads.
+// This file has the operations with AES and HMAC keys. They stay in the HSMs, so every operation goes to a node, except with a derived key.
+// GCM and HMAC collect their input, and send it in one request. CBC sends whole blocks as they come, and the agent pads.
 
 package cryptoki
 
@@ -25,11 +25,14 @@ var secretUsages = map[operationKind]p11client.Usage{signing: p11client.UseSign,
 var errFirstModule = refusal(pkcs11.CKR_MECHANISM_INVALID, "the program has loaded an earlier module, which has no secret keys: restart it")
 
 func (op *operation) chooseSecret(o *object, a algorithm) error {
-	switch need := secretUsages[op.Kind]; {
+	need := secretUsages[op.Kind]
+	if o.readable() && op.Kind == verifying { // no HSM computes the MAC
+		need = p11client.UseVerify
+	}
+
+	switch {
 	case o.Class != p11client.SecretKey || (o.Details.Type == p11client.AES) != (a.keyType == pkcs11.CKK_AES):
 		return refusal(pkcs11.CKR_KEY_TYPE_INCONSISTENT, "mechanism %#x does not fit the type of the key %q", op.Mechanism, o.Label)
-	case o.readable():
-		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "no HSM has a derived secret: read its CKA_VALUE, and use it in the program")
 	case o.Usage&(p11client.UseWrap|p11client.UseUnwrap|p11client.UseDerive) != 0:
 		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the key %q may wrap, unwrap or derive keys, so its use could reveal them: "+
 			"use a key whose CKA_WRAP, CKA_UNWRAP and CKA_DERIVE are false, as Keyferry creates it", o.Label)
@@ -40,6 +43,9 @@ func (op *operation) chooseSecret(o *object, a algorithm) error {
 	op.Key = o.Ref
 	op.Wrapped = o.Wrapped
 	op.Hash = a.hash
+	if o.readable() {
+		op.Derived = o.Value
+	}
 	if a.scheme == p11client.HMAC {
 		op.Size = a.hash.Size()
 	}
@@ -81,10 +87,14 @@ func (c *call) applySecretKey(op *operation, data []byte, size int) (result []by
 	if len(c.proof) == 0 {
 		return nil, c.requireLogin()
 	}
+
 	r := op.request(data)
-	if op.Wrapped != nil {
+	switch {
+	case op.Derived != nil:
+		return applyDerived(op.Derived, r)
+	case op.Wrapped != nil:
 		result, err = c.slot.Unwrap(c.ctx, c.proof, p11client.Unwrap{Key: *op.Wrapped, Use: &r})
-	} else {
+	default:
 		result, err = c.slot.Secret(c.ctx, c.proof, r)
 	}
 	if err == nil && len(result) != size {

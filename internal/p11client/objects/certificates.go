@@ -29,7 +29,7 @@ func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11clien
 
 	n := names{r.Object.Label, r.Object.ID}
 	value := bytes.Clone(r.Object.Value)
-	return o.changeOrUndo(ctx, client, r.Request, r.Object, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, step{stores, r.Object}, func(c *change) (plan, error) {
 		if err := n.check(); err != nil {
 			return plan{}, err
 		}

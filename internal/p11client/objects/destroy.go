@@ -46,7 +46,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		return p11client.Changed{}, err
 	}
 
-	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref}, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, step{destroys, p11client.Object{Class: r.Class, Ref: r.Ref}}, func(c *change) (plan, error) {
 		if r.Class == p11client.PrivateKey && c.keys[r.Ref] != nil {
 			o.destroyRequested.add(client.Name, r.Ref)
 		}

@@ -63,7 +63,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 		return p11client.Changed{}, err
 	}
 
-	return o.changeOrUndo(ctx, client, r.Request, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}, func(c *change) (plan, error) {
+	return o.changeOrUndo(ctx, client, r.Request, step{renames, p11client.Object{Class: r.Class, Ref: r.Ref, ID: r.ID}}, func(c *change) (plan, error) {
 		if r.Class == p11client.Certificate {
 			return c.planRenameCertificate(r.Ref, to)
 		}
@@ -97,8 +97,8 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 func (c *change) planJoinCertificate(k *key, n pairNames) (plan, error) {
 	java := string(n.id) == k.Label && c.hasCertificateUnder(k, n.id)
 	nss := len(k.certs) == 0 && c.o.createdWithoutID.has(c.client.Name, k.fingerprint)
-	// No client's key list may depend on the previous ID, and a policy on renaming keys must not be bypassed.
-	mayMove := (java || nss) && !c.inAnyKeyList(k.record().ID) && !c.state.Covers(c.client.Slot, "key.rename")
+	// No client's key list may depend on the previous ID.
+	mayMove := (java || nss) && !c.inAnyKeyList(k.record().ID)
 	if n.label != k.Label || (!mayMove && !bytes.Equal(n.id, k.ID)) {
 		return plan{}, c.missingRight(p11client.RightRename)
 	}

@@ -21,12 +21,22 @@ import (
 // stepWindow limits how long after one request of a client another counts as the next step of the same task.
 const stepWindow = time.Minute
 
-// changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if the change is refused. target describes
-// the object of the request. The fields that are set tell continuesRemoval which operation was asked for:
-//   - store: the whole object, with its Value;
-//   - rename: Class, Ref and the new ID;
-//   - destroy: only Class and Ref.
-func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id p11client.RequestID, target p11client.Object,
+// A step is a request that may be part of a replacement.
+type step struct {
+	does   stepKind
+	object p11client.Object // all of it if it is stored; otherwise its Class and Ref, and a new ID
+}
+
+type stepKind int
+
+const (
+	stores stepKind = iota
+	renames
+	destroys
+)
+
+// changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if the change is refused.
+func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id p11client.RequestID, target step,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 
@@ -45,7 +55,7 @@ func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id
 }
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
-func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient, target p11client.Object) error {
+func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient, target step) error {
 	removed := o.recentlyRemoved(client)
 	if len(removed) == 0 {
 		return nil
@@ -107,20 +117,21 @@ func (o *Objects) retryWhileBusy(ctx context.Context, client fsm.SigningClient, 
 	}
 }
 
-// continuesRemoval reports whether the refused request for target is a later step of the task that began with the removal r, and the key of
-// r is still without a certificate. See changeOrUndo for the fields of target. r.DER is the removed chain, with the key's own certificate
-// first.
-func (v *clientView) continuesRemoval(target p11client.Object, r fsm.CertificateRecord) bool {
+// continuesRemoval reports whether a refused step belongs to the task that began with the removal r, and the key of r is still without a
+// certificate. PKCS#11 has no transactions, so the step must name that key or its chain, and be one that Java or NSS takes next. r.DER is the
+// removed chain, with the key's own certificate first.
+func (v *clientView) continuesRemoval(s step, r fsm.CertificateRecord) bool {
 	k := v.keys[r.Key]
+	target := s.object
 	switch {
 	case k == nil || !v.seesKey(k) || v.hasCertificate(k):
 		return false
-	case target.Class == p11client.PrivateKey && len(target.ID) == 0: // NSS destroys the key
-		return target.Ref == r.Key
+	case target.Class != p11client.Certificate && s.does == destroys: // NSS
+		return target.Class == p11client.PrivateKey && target.Ref == r.Key
 	case target.Class != p11client.Certificate: // Java's last step: the key is to get the ID of its new certificate
-		return target.Ref == r.Key && v.hasCertificateUnder(k, target.ID)
-	case len(target.Value) == 0: // a certificate is removed or renamed, which counts if it is an issuer of the removed chain
-		return slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
+		return s.does == renames && target.Ref == r.Key && v.hasCertificateUnder(k, target.ID)
+	case s.does != stores: // Java goes on to remove the issuers of the chain
+		return s.does == destroys && slices.ContainsFunc(r.DER[1:], func(der []byte) bool { return keyforms.Digest(der) == target.Ref })
 	}
 
 	// The request stores a certificate. It counts if that certificate is for the key, has the key's ID, or would be an issuer of the key's

@@ -73,6 +73,8 @@ func (v *Situation) crlProblems() (list []Problem) {
 			toSign = append(toSign, about(crlExpires).withText("The %s has not signed a CRL yet.", key))
 		case v.State.Renamed(l):
 			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s has an earlier name of the CA.", key))
+		case issuing.CRLSummary(v.State, l, v.Now).Current.OtherKeyID:
+			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s has another key identifier than the CA's certificate.", key))
 		case l.TooLong() && !issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s is valid for longer than the setting of %s.",
 				key, words.Plural(l.Settings.Days, "day")))
@@ -145,7 +147,7 @@ func (v *Situation) WhoOpens(label, fingerprint string) string {
 
 // Revoked returns the revocation of a certificate, or nil.
 func (v *Situation) Revoked(b *issuing.Brief) *issuing.Revoked {
-	return issuing.RevokedIn(v.State, b.Issuer, b.Serial, b.Subject)
+	return b.RevocationIn(v.State)
 }
 
 // RevokedKey returns the revocation of a key's current certificate, or nil.

@@ -71,7 +71,7 @@ var certificateVanished = define(Kind{Code: "certificate_vanished", severity: Wa
 // certificateGrace lets a program store the next certificate. Java removes the old one first, also to rename a key.
 const certificateGrace = 5 * time.Second
 
-// vanishedCertificateProblems reports the keys whose last certificate is gone without a decision.
+// vanishedCertificateProblems reports the keys whose last certificate is gone without a decision, or that of an issuer.
 func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 	for _, k := range v.State.VanishedCertificates() {
 		if v.Now.Sub(k.Time) < certificateGrace {
@@ -85,5 +85,5 @@ func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 		}
 		list = append(list, p)
 	}
-	return list
+	return append(list, v.vanishedIssuerProblems()...)
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/secrets"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/labstack/echo/v4"
 )
 
@@ -239,16 +238,4 @@ func (f *Form) AnyOf(fields ...string) bool {
 		}
 	}
 	return false
-}
-
-// MarkUnconfirmed adds an error to each confirmation checkbox that err requires, and reports whether err is such a refusal.
-func (f *Form) MarkUnconfirmed(err error) bool {
-	u, ok := errors.AsType[*acts.Unconfirmed](err)
-	if !ok {
-		return false
-	}
-	for _, n := range u.Needs {
-		f.Fail(n.Field, "%s", words.Sentence(n.Text))
-	}
-	return true
 }

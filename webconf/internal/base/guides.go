@@ -3,7 +3,6 @@ package base
 // GuideOfTemplate has the guides of pages that have another one than their tab. A page can name its own in Page.Guide.
 var GuideOfTemplate = map[string]string{
 	"absentkey":    "restore-keys",
-	"certconfirm":  "renew-a-certificate#import-a-certificate",
 	"checklist":    "restore-a-cluster#4-finish-the-checklist",
 	"closed":       "restore-a-cluster#4-finish-the-checklist",
 	"conflict":     "key-states#states-of-a-key-on-a-node",

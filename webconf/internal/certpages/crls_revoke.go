@@ -16,14 +16,13 @@ type RevokeView struct {
 	issuing.CRLStatus
 	Path     string
 	Reasons  []base.Choice
-	Target   *issuing.Issued // the recorded certificate whose serial number was given; the form then serves as its review
-	Review   *issuing.Review // of a file; nil until the form is complete
+	Target   *issuing.Issued // the recorded certificate whose serial number was given
 	Signs    bool            // this node can sign the next list at once
 	WhoOpens string          // as in CRLView
 }
 
 func revokePage(c *base.Call) error {
-	f := base.NewForm("revoke", map[string]string{"serial": c.QueryParam("serial")})
+	f := base.NewForm("revoke", map[string]string{"serial": c.QueryParam("serial"), "sign": "yes"})
 	v, err := newRevokeView(c, f)
 	if err != nil {
 		return err
@@ -63,7 +62,6 @@ func showRevoke(c *base.Call, f *base.Form, v RevokeView) error {
 	return c.Show(base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Crumbs: crlCrumbs(v.CRLStatus), Form: f, Data: v})
 }
 
-// revokeCertificate carries out a revocation that was reviewed, and otherwise shows its review.
 func revokeCertificate(c *base.Call) error {
 	f, file := readFileForm(c, "revoke")
 	v, err := newRevokeView(c, f)
@@ -77,28 +75,24 @@ func revokeCertificate(c *base.Call) error {
 		r.Serial = issuing.SerialArgument(r.Serial)
 	}
 
-	var review issuing.Review
 	var number string
-	switch reviewed := f.Text("reviewed") != ""; {
+	switch {
 	case r.Serial == "" && len(file) == 0:
 		f.Fail("file", "Choose the file of the certificate, or paste its text.")
 		return showRevoke(c, f, v)
-	case !reviewed && r.SwitchOn:
-		review, err = c.Member.CRLs.PreviewRevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r)
-	case !reviewed:
-		review, err = c.Member.CRLs.PreviewRevoke(v.Slot, v.Fingerprint, r.Revoking)
+	case f.Text("reviewed") == "": // the form has this field, and a script without it has always got a page and no revocation
+		return showRevoke(c, f, v)
 	case f.Text("sign") != "":
-		if _, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r); err == nil {
-			return crlDone(c, "The certificate was revoked, and the CRL with the number "+number+" was signed. "+publishCRL)
-		}
+		_, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r)
 	default:
-		if _, err = c.Member.CRLs.Revoke(ctx, c.Actor, v.Slot, v.Fingerprint, r.Revoking); err == nil {
-			return crlDone(c, "The certificate was revoked. Programs learn of it from the next CRL.")
-		}
+		_, err = c.Member.CRLs.Revoke(ctx, c.Actor, v.Slot, v.Fingerprint, r.Revoking)
 	}
+
 	if err != nil {
 		return c.ShowAgain(f, strings.TrimPrefix(issuing.Field(err), "serial"), err, func(c *base.Call, f *base.Form) error { return showRevoke(c, f, v) })
 	}
-	v.Review = &review
-	return showRevoke(c, f, v)
+	if number == "" {
+		return crlDone(c, "The certificate was revoked. Programs learn of it from the next CRL.")
+	}
+	return crlDone(c, "The certificate was revoked, and the CRL with the number "+number+" was signed. "+publishCRL)
 }

@@ -10,20 +10,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// ConfirmView shows what a change of a key's certificate would do, with a form that repeats the request with the user's consent.
-type ConfirmView struct {
-	*issuing.Unconfirmed
-	Back     string // the key's certificate page
-	Action   string // the last segment of the form's path, below Back
-	Button   string
-	Name     string // the hidden field that identifies the new certificate; Value is its content
-	Value    string
-	Replaces string // the SHA-256 of the current certificate, or issuing.NoCertificate
-}
-
-// Purpose returns the display name of one of fsm.HeldKinds.
-func (ConfirmView) Purpose(kind string) string { return base.PurposeWords[kind] }
-
+// consentOf returns what a script confirms with its form. A person confirms in the review instead.
 func consentOf(f *base.Form) issuing.Consent {
 	return issuing.Consent{Confirm: f.Text("confirm") != "", Replaces: f.Text("replaces")}
 }
@@ -40,15 +27,8 @@ func importCertificate(c *base.Call) error {
 
 	slot, fp := c.KeyInPath()
 	err := c.Member.Issuing.ImportWith(c.Request().Context(), c.Actor, slot, fp, content, consentOf(f))
-	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		if left := issuing.LeftOut(content, u.ChainPEM); left != "" {
-			u.Consequences = append(u.Consequences, left)
-		}
-		return askToConfirm(c, ConfirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM})
-	}
-
 	if err != nil {
-		return c.ShowAgain(f, "file", err, showCertify)
+		return showRefusedImport(c, f, "file", err)
 	}
 
 	if s, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp); err == nil { // otherwise the next page has the error
@@ -63,11 +43,8 @@ func revertCertificate(c *base.Call) error {
 	f := c.ReadForm("put-back")
 	slot, fp := c.KeyInPath()
 	err := c.Member.Issuing.PutBack(c.Request().Context(), c.Actor, slot, fp, f.Text("sha256"), consentOf(f))
-	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		return askToConfirm(c, ConfirmView{Unconfirmed: u, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: u.After.SHA256})
-	}
 	if err != nil {
-		return c.ShowAgain(f, "", err, showCertify)
+		return showRefusedImport(c, f, "", err)
 	}
 	return c.Done(paths.Certificate(slot, fp), "The earlier certificate was put back."+storedWithKey(c, slot))
 }
@@ -99,17 +76,10 @@ func writeCertificate(c *base.Call) error {
 	return c.Done(paths.Certificate(slot, fp), "The certificate was written to the YubiKey.")
 }
 
-// askToConfirm answers with an error status, so that a script that posts the form does not mistake the page for success.
-func askToConfirm(c *base.Call, v ConfirmView) error {
-	return c.ShowWithStatus(http.StatusConflict, NewConfirmPage(v, paths.Certificate(c.KeyInPath())))
-}
-
-// NewConfirmPage returns the page that confirms a change of a key's certificates.
-func NewConfirmPage(v ConfirmView, back string) base.Page {
-	v.Back = back
-	v.Replaces = issuing.NoCertificate
-	if v.Before != nil {
-		v.Replaces = v.Before.SHA256
+// showRefusedImport shows the form again with an error. A script that has not confirmed the consequences gets the status of a conflict.
+func showRefusedImport(c *base.Call, f *base.Form, field string, err error) error {
+	if _, unconfirmed := errors.AsType[*issuing.Unconfirmed](err); unconfirmed {
+		f.Status = http.StatusConflict
 	}
-	return base.Page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/keys", Crumbs: []base.Crumb{{Text: "Certificate", Path: back}}, Data: v}
+	return c.ShowAgain(f, field, err, showCertify)
 }

@@ -114,6 +114,9 @@ func keyTitle(st issuing.Status) string {
 func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 	f := contentForm("certify", st.Next)
 	f.Values.Set("signer", bySelf)
+	if st.Next.Use == issuing.ForTLS && st.NameIsLabel() {
+		f.Values.Set("common_name", "")
+	}
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
 	}

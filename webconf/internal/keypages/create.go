@@ -161,6 +161,9 @@ func createKey(c *base.Call) error {
 		note = strings.TrimSpace(note + " " + newKeySyncNote(c.Member.State(), made))
 	}
 
+	if made.Limit != "" {
+		c.Warn(made.Limit)
+	}
 	if n.Uncertified || issuing.IsSecret(n.Type) {
 		return c.Done(paths.Key(slot, made.Fingerprint), note)
 	}

@@ -106,6 +106,9 @@ func importKey(c *base.Call) error {
 	if err != nil {
 		return c.ShowAgain(f, issuing.Field(err), err, showImportKey)
 	}
+	if made.Limit != "" {
+		c.Warn(made.Limit)
+	}
 	return finishKeyImport(c, made, fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node), certificates, f.Secret("others"))
 }
 

@@ -17,7 +17,7 @@ func (a *App) Client() *api.Client {
 		return nil
 	}
 	return a.Node.Reviewing(a.reviewCall).Accepting(a.Loss, func(e *api.Error) error {
-		if err := a.askToGoOn(Printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
+		if err := a.Agree(Printable(e.Message)+".", "--accept-loss "+e.Loss); err != nil {
 			return &api.Error{Code: e.Code, Message: err.Error(), Loss: e.Loss}
 		}
 		return nil

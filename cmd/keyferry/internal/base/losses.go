@@ -19,13 +19,13 @@ func (a *App) ConfirmByReview() {
 // an ID, only --yes can replace the answer.
 func (a *App) ConfirmLoss(text, id string) error {
 	if id == "" {
-		return a.askToGoOn(text, "--yes")
+		return a.Agree(text, "--yes")
 	}
 	if fsm.AcceptsLoss(a.Loss, id) {
 		return nil
 	}
 
-	if err := a.askToGoOn(text, "--accept-loss "+id); err != nil {
+	if err := a.Agree(text, "--accept-loss "+id); err != nil {
 		return err
 	}
 	a.Loss = id

@@ -116,14 +116,6 @@ func (a *App) Confirm(yes bool, question string) error {
 
 // Agree asks whether to go on. flags say so beforehand.
 func (a *App) Agree(question, flags string) error {
-	if a.Review.Ask { // the next call that changes something asks
-		a.Review.question = strings.TrimSpace(a.Review.question + "\n" + question)
-		return nil
-	}
-	return a.askToGoOn(question, flags)
-}
-
-func (a *App) askToGoOn(question, flags string) error {
 	if !a.IsTerminal() {
 		return fmt.Errorf("%s Nothing was changed, because there is no terminal to ask on. To confirm, add %s", question, flags)
 	}

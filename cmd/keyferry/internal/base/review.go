@@ -27,7 +27,6 @@ type ReviewState struct {
 	DryRun bool // --dry-run was given
 
 	required bool     // the next such call runs only after an answer, or with --yes; see RequireAnswer
-	question string   // the command's own question, which App.Agree leaves to be asked with the review
 	seen     string   // the digest and the loss of the last review that the user has confirmed
 	nodes    []string // the nodes that --node selects
 
@@ -50,7 +49,7 @@ func (a *App) AddReview(c *cobra.Command) {
 	yes := c.Flag("yes").Value
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if dryRun { // the command's own questions are about a change, too
+		if dryRun { // it needs no confirmation
 			_ = yes.Set("true")
 		}
 
@@ -162,7 +161,7 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 		v.stopped = errDryRun
 	case v.required && !a.IsWatched() && r.Loss != "" && fsm.AcceptsLoss(a.Loss, r.Loss): // the ID confirms more exactly than --yes
 		v.required = false
-	case v.required, v.question != "", r.Asks() && (changed || r.Digest+r.Loss != v.seen):
+	case v.required, r.Asks() && (changed || r.Digest+r.Loss != v.seen):
 		v.stopped = a.confirmReview(r, changed)
 	}
 
@@ -177,8 +176,6 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 // confirmReview shows a review, and asks.
 func (a *App) confirmReview(r review.Review, changed bool) error {
 	v := &a.Review
-	question := v.question
-	v.question = ""
 	v.required = false
 	v.seen = r.Digest + r.Loss
 	if !a.IsTerminal() {
@@ -186,7 +183,7 @@ func (a *App) confirmReview(r review.Review, changed bool) error {
 		if r.Loss != "" {
 			flags = "--accept-loss " + Printable(r.Loss)
 		}
-		return a.askToGoOn(cmp.Or(Printable(r.Paragraph()), question, "This needs a confirmation."), flags)
+		return a.Agree(cmp.Or(Printable(r.Paragraph()), "This needs a confirmation."), flags)
 	}
 
 	var prompt strings.Builder
@@ -195,15 +192,12 @@ func (a *App) confirmReview(r review.Review, changed bool) error {
 	}
 	printReview(&prompt, r)
 
-	switch {
-	case question != "":
-		prompt.WriteString(question)
-	case len(v.nodes) > 1:
+	if len(v.nodes) > 1 {
 		prompt.WriteString("Continue on " + text.And(v.nodes) + "?")
-	default:
+	} else {
 		prompt.WriteString("Continue?")
 	}
-	return a.askToGoOn(prompt.String(), "--yes")
+	return a.Agree(prompt.String(), "--yes")
 }
 
 func printReview(to io.Writer, r review.Review) {

@@ -13,7 +13,7 @@ import (
 func keysCRL(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "crl",
-		Short: "Revoke certificates, and sign the revocation lists of a CA key",
+		Short: "Revoke certificates, and sign the revocation lists (CRLs) of a CA key",
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and signing need its slot to be active.`,
 	}
@@ -26,8 +26,8 @@ func crlEnable(a *base.App) *cobra.Command {
 	var public, automatic bool
 	c := &cobra.Command{
 		Use:   "enable SLOT KEY",
-		Short: "Switch on the revocation lists of a CA key, or change their settings",
-		Long: `Let Keyferry sign the revocation lists of a CA key. Do not switch this on while a CA program signs lists with
+		Short: "Switch on the CRLs of a CA key, or change their settings",
+		Long: `Let Keyferry sign the CRLs of a CA key. Do not switch this on while a CA program signs CRLs with
 the same key. Settings that you leave out stay as they are; --public=false ends one.`,
 		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 7 --automatic",
 		Args:    cobra.ExactArgs(2),
@@ -39,9 +39,9 @@ the same key. Settings that you leave out stay as they are; --public=false ends 
 		},
 	}
 
-	c.Flags().IntVar(&days, "days", 0, "`days` for which a list is valid (at first 365)")
-	c.Flags().BoolVar(&public, "public", false, "serve the current list on each node, without a login")
-	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new list after a revocation and at half of its validity, without approval")
+	c.Flags().IntVar(&days, "days", 0, "`days` for which a CRL is valid (at first 365)")
+	c.Flags().BoolVar(&public, "public", false, "serve the current CRL on each node, without a login")
+	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new CRL after a revocation and at half of its validity, without approval")
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingCRL(a, c, args, days, public, automatic)
 	})
@@ -50,8 +50,8 @@ the same key. Settings that you leave out stay as they are; --public=false ends 
 func crlDisable(a *base.App) *cobra.Command {
 	return a.AddOutputFlag(&cobra.Command{
 		Use:     "disable SLOT KEY",
-		Short:   "Stop signing and serving the revocation lists of a CA key",
-		Long:    "Stop signing and serving lists, for example because a CA program takes over. The revocations are kept. Download the last list first.",
+		Short:   "Stop signing and serving the CRLs of a CA key",
+		Long:    "Stop signing and serving CRLs, for example because a CA program takes over. The revocations are kept.",
 		Example: "  keyferry keys crl disable IssuingCA issuing-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -66,15 +66,15 @@ func crlSign(a *base.App) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:     "sign SLOT KEY",
-		Short:   "Sign a new revocation list",
-		Long:    `Sign a list with all revocations of a CA key on this node. Then publish it: see "keyferry keys crl download".`,
+		Short:   "Sign a new CRL",
+		Long:    `Sign a CRL with all revocations of a CA key on this node. Then publish it: see "keyferry keys crl download".`,
 		Example: "  keyferry keys crl sign RootCA root-2026 --dry-run",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.KeyRef = base.KeyRef(args)
 			if !dryRun {
 				r, err := api.SignCRL.Call(c.Context(), a.Client(), q)
-				return showCRLResult(a, r, err, "signed the list with the number "+r.Number)
+				return showCRLResult(a, r, err, "signed the CRL with the number "+r.Number)
 			}
 			p, err := api.PreviewCRL.Call(c.Context(), a.Client(), q.KeyRef)
 			return a.Show(p, err, func(row func(...any)) {
@@ -86,7 +86,7 @@ func crlSign(a *base.App) *cobra.Command {
 		},
 	}
 
-	previewFlags(c, "list", &dryRun, &q.Planned)
+	previewFlags(c, "CRL", &dryRun, &q.Planned)
 	return a.AddOutputFlag(c)
 }
 
@@ -95,13 +95,13 @@ func crlDownload(a *base.App) *cobra.Command {
 	var asPEM bool
 	c := &cobra.Command{
 		Use:     "download SLOT KEY --file FILE",
-		Short:   "Save the current revocation list",
-		Long:    "Save the current list of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
+		Short:   "Save the current CRL",
+		Long:    "Save the current CRL of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
 		Example: "  keyferry keys crl download RootCA root-2026 --file /var/www/pki/root.crl\n  keyferry keys crl download RootCA root-2026 --pem >root.crl.pem",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if file == "" && !asPEM {
-				return errors.New("name a file with --file, or print the list as text with --pem")
+				return errors.New("name a file with --file, or print the CRL as text with --pem")
 			}
 			var der bytes.Buffer
 			if err := base.CopyFile(c.Context(), a.Client(), api.DownloadCRL, base.KeyRef(args), &der); err != nil {

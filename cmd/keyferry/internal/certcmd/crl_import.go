@@ -14,9 +14,9 @@ func crlImport(a *base.App) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "import SLOT KEY FILE",
-		Short: "Continue the lists that the key has signed earlier",
-		Long: `Import the last lists that a CA key has signed, in another program or before a restore. FILE may have several,
-such as a full list and its delta list. Later lists have their entries, and higher numbers. This cannot be undone.
+		Short: "Continue the CRLs that the key has signed earlier",
+		Long: `Import the last CRLs that a CA key has signed, in another program or before a restore. FILE may have several,
+such as a full CRL and its delta CRL. Later CRLs have their entries, and higher numbers. This cannot be undone.
 Use - to read standard input.`,
 		Example: "  keyferry keys crl import RootCA root-2026 root.crl --dry-run",
 		Args:    cobra.ExactArgs(3),
@@ -33,11 +33,11 @@ Use - to read standard input.`,
 				})
 			}
 			r, err := api.ImportCRL.Call(c.Context(), a.Client(), q)
-			return showCRLResult(a, r, err, "imported the list")
+			return showCRLResult(a, r, err, "imported the CRL")
 		},
 	}
 
-	c.Flags().BoolVar(&q.OtherName, "other-name", false, "also take over lists of this key that write the name of the CA differently")
+	c.Flags().BoolVar(&q.OtherName, "other-name", false, "also take over CRLs of this key that write the name of the CA differently")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the import, and change nothing")
 	return a.AddOutputFlag(c)
 }
@@ -45,9 +45,9 @@ Use - to read standard input.`,
 func crlConfirm(a *base.App) *cobra.Command {
 	return a.AddOutputFlag(&cobra.Command{
 		Use:   "confirm SLOT KEY",
-		Short: "Confirm that the cluster knows the last list of a CA key",
-		Long: `After a restore or a forced recovery, confirm that the key has signed no later list than "keyferry keys crl
-show" names. If that is wrong, the next list lacks revocations. Import the last published list instead if you can.`,
+		Short: "Confirm that the cluster knows the last CRL of a CA key",
+		Long: `After a restore or a forced recovery, confirm that the key has signed no later CRL than "keyferry keys crl
+show" names. If that is wrong, the next CRL lacks revocations. Import the last published CRL instead if you can.`,
 		Example: "  keyferry keys crl confirm RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -23,7 +23,7 @@ func crlRevoke(a *base.App) *cobra.Command {
 		Use:   "revoke SLOT KEY --serial NUMBER|--file FILE --reason REASON",
 		Short: "Revoke a certificate that a CA key has signed",
 		Long: `Revoke a certificate that the CA key KEY has signed. This cannot be undone. Programs learn of it from the
-next list. "keyferry keys crl show" has the serial numbers. The reasons are:
+next CRL. "keyferry keys crl show" has the serial numbers. The reasons are:
 
 ` + strings.Join(reasons, "\n"),
 		Example: "  keyferry keys crl revoke RootCA root-2026 --file issuing.pem --reason superseded --dry-run\n" +
@@ -47,9 +47,10 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 				})
 			}
 
-			warns := a.Review.Ask || q.Unrecorded
-			// Print the warnings now: before the user is asked, and before a request for approval ends the command. An error of the preview is
-			// ignored, because the real call reports it.
+			// At a terminal, the review has the warnings. A script gets them now, before a request for approval ends the command. An error of
+			// the preview is ignored, because the real call reports it.
+			reviewed := a.Review.Ask
+			warns := !reviewed && q.Unrecorded
 			if warns {
 				r, _ := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
 				printRemarks(a, r.Remarks)
@@ -61,18 +62,20 @@ next list. "keyferry keys crl show" has the serial numbers. The reasons are:
 			}
 			if warns && a.Format != base.FormatJSON { // they were printed above
 				r.Remarks = issuing.Remarks{}
+			} else if reviewed {
+				r.Warnings = nil
 			}
 
 			done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])
 			if q.Sign {
-				done += ", and signed the list with the number " + r.Number
+				done += ", and signed the CRL with the number " + r.Number
 			}
 			return showCRLResult(a, r, nil, done)
 		},
 	}
 
 	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, as programs print it; 0x marks it as hexadecimal")
-	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new list, with one request for approval")
+	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new CRL, with one request for approval")
 	c.Flags().StringVar(&file, "file", "", "`file` with the certificate, or - for standard input")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`reason` for the revocation")
 	c.Flags().BoolVar(&q.Unrecorded, "unrecorded", false, "accept a serial number that Keyferry has not recorded")

@@ -15,7 +15,7 @@ import (
 func crlShow(a *base.App) *cobra.Command {
 	return a.AddOutputFlag(&cobra.Command{
 		Use:     "show SLOT KEY",
-		Short:   "Show the list of a CA key, and the certificates that it has signed",
+		Short:   "Show the CRL of a CA key, and the certificates that it has signed",
 		Example: "  keyferry keys crl show RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -41,10 +41,13 @@ func issuedRows(list []issuing.Issued, row func(...any)) {
 		if c.Revoked != nil {
 			revoked = c.Revoked.Time.Format(time.DateOnly) + ", " + c.Revoked.Reason
 			if !c.Listed {
-				revoked += ", in no list yet"
+				revoked += ", in no CRL yet"
 			}
 		}
 
+		if c.Request != "" {
+			revoked += "; request " + c.Request + " waits"
+		}
 		if c.Uncovered {
 			revoked += "; not covered, because the CA had another name then"
 		}
@@ -58,10 +61,13 @@ func showCRL(a *base.App, s issuing.CRLStatus, err error) error {
 
 func crlRows(s issuing.CRLStatus, row func(...any)) {
 	row("Key", s.Label+" in slot "+s.Slot)
+	if s.Waiting > 0 {
+		row("Waiting", text.Plural(s.Waiting, "request")+` to revoke a certificate: see "keyferry approvals"`)
+	}
 	if !s.Settings.On {
-		row("Lists", `off: switch them on with "keyferry keys crl enable"`)
+		row("CRLs", `off: switch them on with "keyferry keys crl enable"`)
 		if s.Unlisted > 0 {
-			row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+": switch lists on, and sign one or import one that has them")
+			row("To do", "no CRL has "+text.Plural(s.Unlisted, "revocation")+": switch CRLs on, and sign one or import one that has them")
 		}
 		return
 	}
@@ -71,12 +77,12 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 		how = "renewed automatically while the slot is active"
 	}
 
-	row("Lists", "valid for "+text.Plural(s.Settings.Days, "day")+", "+how)
+	row("CRLs", "valid for "+text.Plural(s.Settings.Days, "day")+", "+how)
 	row("Public path", cmp.Or(s.Path, "none"))
 	if l := s.Current; l != nil {
-		name := "Current list"
+		name := "Current CRL"
 		if s.Unconfirmed {
-			name = "Last known list"
+			name = "Last known CRL"
 		}
 		row(name, "of "+l.ThisUpdate.Format("2006-01-02 15:04 UTC"))
 		row("Number", cmp.Or(l.Number, "none"))
@@ -84,30 +90,33 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 		if l.Expired {
 			row("Expired", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
 		} else if !l.NextUpdate.IsZero() {
-			row("Next list by", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
+			row("Next CRL by", l.NextUpdate.Format("2006-01-02 15:04 UTC"))
 		}
 	}
 
 	const sign = `"keyferry keys crl sign"`
 	switch {
 	case s.Unconfirmed:
-		row("To do", `the key may have signed lists that the cluster does not know: "import" the last published one, or "confirm" that there is no later one`)
+		row("To do", `the key may have signed CRLs that the cluster does not know: "import" the last published one, or "confirm" that there is no later one`)
 	case s.KeyGone:
-		row("Warning", "no node has the key, so this list is the last one")
+		row("Warning", "no node has the key, so this CRL is the last one")
 	case s.CAInvalid:
-		row("To do", "the key has no valid CA certificate, so programs cannot verify its lists: renew or import that certificate")
+		row("To do", "the key has no valid CA certificate, so programs cannot verify its CRLs: renew or import that certificate")
 	case s.Current == nil && s.Unlisted == 0:
-		row("To do", `if the key has signed lists elsewhere, "import" the last one; then sign a list with `+sign)
+		row("To do", `if the key has signed CRLs elsewhere, "import" the last one; then sign a CRL with `+sign)
 	case s.Current == nil:
-		row("To do", "no list has "+text.Plural(s.Unlisted, "revocation")+" yet: sign one with "+sign+", and publish it")
+		row("To do", "no CRL has "+text.Plural(s.Unlisted, "revocation")+" yet: sign one with "+sign+", and publish it")
 	case s.Unlisted > 0:
-		row("To do", "the current list lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
+		row("To do", "the current CRL lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
 	case s.Current.Due:
-		row("To do", "sign a new list with "+sign+", and publish it")
+		row("To do", "sign a new CRL with "+sign+", and publish it")
 	}
 
+	if s.Current != nil && s.Current.OtherKeyID {
+		row("Warning", "programs reject the current CRL, because the CA's certificate has another key identifier")
+	}
 	if s.Uncovered > 0 {
-		row("Warning", "the list does not cover "+text.Plural(s.Uncovered, "revoked certificate")+", because the CA had another name then")
+		row("Warning", "the CRL does not cover "+text.Plural(s.Uncovered, "revoked certificate")+", because the CA had another name then")
 	}
 }
 

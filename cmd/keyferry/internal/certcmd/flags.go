@@ -54,7 +54,7 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f.StringSliceVar(&t.Permitted, "permit", nil, "`name` that a CA may certify: example.com, 10.0.0.0/8, email:example.com; may be repeated")
 	f.StringSliceVar(&t.Excluded, "exclude", nil, "`name` that a CA may not certify; may be repeated")
 	f.StringSliceVar(&t.Policies, "policy", nil, "`OID` of a certificate policy; may be repeated")
-	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's revocation list; may be repeated (default: those that it has used last)")
+	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's CRL; may be repeated (default: those that it has used last)")
 	f.StringArrayVar(&t.IssuerURLs, "issuer-url", nil, "`URL` of the issuer's certificate; may be repeated")
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
 }
@@ -69,7 +69,7 @@ func contentFlags(c *cobra.Command, w *issuing.Wanted) {
 	c.Flags().StringVar(&w.Country, "country", "", "`country`, two letters (C)")
 }
 
-// previewFlags adds the flags of the commands that sign a certificate or a list.
+// previewFlags adds the flags of the commands that sign a certificate or a CRL.
 func previewFlags(c *cobra.Command, what string, dryRun *bool, planned *string) {
 	c.Flags().BoolVar(dryRun, "dry-run", false, "show the "+what+", and sign nothing")
 	c.Flags().StringVar(planned, "planned", "", "sign only the "+what+" with this `digest` from --dry-run")

@@ -14,8 +14,8 @@ func keysImportCertificate(a *base.App) *cobra.Command {
 		Use:   "import-certificate SLOT KEY FILE",
 		Short: "Import the certificate that a CA has signed",
 		Long: `Import the certificate that a CA has signed for a key, alone or with its chain, in PEM, DER or PKCS #7.
-A missing or renewed issuer can be imported alone. Use - to read standard input. A certificate that
-changes what the key is for, or breaks what it has issued, needs --confirm.`,
+A missing or renewed issuer can be imported alone. Use - to read standard input. If the certificate
+changes what the key is for, or breaks what it has issued, the command asks first. Scripts need --confirm.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if q.File, err = readCertificateFile(args[2]); err != nil {

@@ -26,7 +26,9 @@ func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.
 
 	next := s.Next
 	w.Use = cmp.Or(w.Use, next.Use)
-	w.Name = cmp.Or(w.Name, next.Name)
+	if w.Use != issuing.ForTLS || !s.NameIsLabel() {
+		w.Name = cmp.Or(w.Name, next.Name)
+	}
 	w.Organization, w.Unit = or("organization", w.Organization, next.Organization), or("organizational_unit", w.Unit, next.Unit)
 	w.Locality, w.State, w.Country = or("locality", w.Locality, next.Locality), or("state", w.State, next.State), or("country", w.Country, next.Country)
 	return w

@@ -19,7 +19,7 @@ func keysSignRequest(a *base.App) *cobra.Command {
 certificate and its chain are written to standard output. Use - to read standard input.
 
 The subject and the key identifier are those of the request. Without --purpose and --host, the request also
-decides these, and may get a CA certificate: look at a request from someone else with --dry-run first.`,
+decides these. If it then asks for a CA certificate, the command asks first at a terminal, and warns a script.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
@@ -31,6 +31,11 @@ decides these, and may get a CA certificate: look at a request from someone else
 			if dryRun {
 				plan, err := api.PreviewCSR.Call(c.Context(), a.Client(), s)
 				return showPlan(a, plan, err)
+			}
+
+			// The output of this command usually goes to a file, also when a person runs it.
+			if a.IsTerminal() && base.TerminalOf(a.Err) != nil && a.Format != base.FormatJSON && !c.Flags().Changed("yes") && s.Use == "" {
+				a.Review.Ask = true
 			}
 
 			made, err := api.SignCSR.Call(c.Context(), a.Client(), s)

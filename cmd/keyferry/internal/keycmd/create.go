@@ -72,18 +72,16 @@ is refused, and repeats the command with --accept-loss and the ID from the refus
 	})
 }
 
-// createKey creates a key and shows it, with the warnings that apply before and afterwards.
+// createKey creates a key and shows it, with the warnings that apply to it.
 func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error {
-	warning := warningFor(ctx, a, *q)
-	if err := warnBeforeCreating(a, warning); err != nil {
-		return err
-	}
-
 	made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 		return api.CreateKey.Call(ctx, a.Client(), *q)
 	})
-	if warning == "" && made.Warning != "" { // the self-test has ended meanwhile
+	if made.Warning != "" {
 		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Warning))
+	}
+	if made.Limit != "" {
+		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Limit))
 	}
 	if err == nil && q.NewKey.Escrow {
 		a.WarnOfEscrow(ctx, q.Slot, made.Fingerprint)
@@ -102,30 +100,6 @@ func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error 
 			row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
 		}
 	})
-}
-
-// warningFor returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
-func warningFor(ctx context.Context, a *base.App, q api.CreateKeyRequest) string {
-	if q.NotExtractable || q.PIVSlot != "" {
-		return ""
-	}
-	offer, err := api.GetKeyOffer.Call(ctx, a.Client(), q.SlotRef)
-	if err != nil {
-		return ""
-	}
-	return offer.WarningFor(q.Type)
-}
-
-// warnBeforeCreating asks a user at the terminal whether to go on. Scripts get the warning on standard error, and continue.
-func warnBeforeCreating(a *base.App, warning string) error {
-	switch {
-	case warning == "":
-		return nil
-	case a.Review.Ask:
-		return a.Agree("Warning: "+base.Printable(warning)+" Create it anyway?", "--yes")
-	}
-	fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))
-	return nil
 }
 
 // warnOfBlocked names the nodes that a new key is not copied to, and why.

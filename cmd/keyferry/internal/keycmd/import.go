@@ -127,6 +127,9 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 	}
 
 	fmt.Fprintf(a.Out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
+	if made.Limit != "" {
+		fmt.Fprintln(a.Err, "Warning: "+base.Printable(made.Limit))
+	}
 	if b.Escrow {
 		a.WarnOfEscrow(ctx, slot, made.Fingerprint)
 	}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+func TestClientRemovesCertificates(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	newSlot(t, members, objectSlot, fsm.Manual)
+	travellers(t, members[0], objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	all := newPKCS11Program(t, members, fsm.SigningClient{Name: "all", NewKeys: fsm.UseOther})
+	all.finds(members, "none", "")
+
+	t.Run("a removed root is known on all nodes", func(t *testing.T) {
+		p := all.in(t)
+		key := p.create("chain")
+		granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "chain", "Root", false), "chain", "chain"))
+		root := granted(p, p11client.OpStore, storing(certificateFor(t, nil, "Root", "Root", true), "root", "root"))[0]
+		granted(p, p11client.OpDestroy, destroying(root))
+		for _, m := range members {
+			nodetest.Eventually(t, m.Name()+" reports the lost issuer", func() bool {
+				h := members[0].State().Keys[objectSlot][m.Name()].Keys[key.Ref]
+				return slices.Equal(h.Entry.LostIssuers(), []string{root.Ref[:fsm.CertDigest]}) && !h.CertsSince.IsZero()
+			})
+		}
+	})
+
+	t.Run("a refused renaming undoes no removal", func(t *testing.T) {
+		p := all.in(t)
+		key := p.create("bare")
+		cert := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "bare", "bare", false), "bare", "bare"))[0]
+		granted(p, p11client.OpDestroy, destroying(cert))
+		denied(p, p11client.Invalid, "needs an ID", p11client.OpRename, renaming(key, "bare", ""))
+		p.finds(members, "bare", "private:bare public:bare")
+	})
+}
