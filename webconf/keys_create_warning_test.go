@@ -17,11 +17,12 @@ func TestNewKeyWarning(t *testing.T) {
 
 	d.alice.get(newKeyPath).wants(t, http.StatusOK, "EC P-256 (probably cannot be copied)")
 	form := []string{"label", "root", "type", "ec-p256"}
-	d.alice.post(newKeyPath, form...).wants(t, http.StatusUnprocessableEntity, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey", "Create the key although")
+	asked := d.alice.send(newKeyPath, form...)
+	asked.wants(t, http.StatusConflict, "CKR_KEY_NOT_WRAPPABLE from C_WrapKey")
 	if keys := d.State().Keys["ca"][d.Name()].Keys; len(keys) > 0 {
 		t.Fatalf("a key was created before the warning: %v", keys)
 	}
 
-	d.alice.follow(d.alice.post(newKeyPath, append(form, "anyway", "yes")...)).wants(t, http.StatusOK, "The key root was created", "may be lost with this HSM")
+	d.alice.follow(d.alice.confirmReview(asked)).wants(t, http.StatusOK, "The key root was created", "may be lost with this HSM")
 	d.alice.follow(d.alice.post(newKeyPath, "label", "data", "type", "aes-256")).wants(t, http.StatusOK, "The key data was created")
 }

@@ -48,12 +48,19 @@ func TestPasskeyRequired(t *testing.T) {
 	b.follow(b.get("/slots")).wants(t, http.StatusOK, "This cluster requires a passkey or certificate. Add one below")
 	b.follow(b.post("/new-person", "name", "anna")).wants(t, http.StatusOK, "This cluster requires")
 	b.follow(b.get("/on/node1/slots")).wants(t, http.StatusOK, "This cluster requires")
+	b.follow(b.post("/account/tokens", "name", "stolen", "password", testPassword)).wants(t, http.StatusOK, "This cluster requires")
 	byPassword(testPassword).wants(t, http.StatusSeeOther)
 
 	cert := clientCertificate(t, "Alice", nil)
 	b.follow(b.uploadCertificate("/account/certificates", cert.Certificate[0], "password", testPassword)).wants(t, http.StatusOK, "log in with yours")
 	byPassword(testPassword).wants(t, http.StatusUnprocessableEntity, "requires your passkey or certificate", "require_passkey no")
 	byPassword("a wrong password").wants(t, http.StatusUnauthorized, "password is wrong")
+
+	second := clientCertificate(t, "Thief", nil)
+	b.uploadCertificate("/account/certificates", second.Certificate[0], "password", testPassword)
+	if account := a.State().Accounts[testAccount]; len(account.Certificates) != 1 || len(account.APITokens) > 0 {
+		t.Fatalf("a password alone has created credentials: %d certificates, %d API tokens", len(account.Certificates), len(account.APITokens))
+	}
 
 	withKey := a.showing(t, cert, new(int))
 	withKey.post("/login/certificate").wants(t, http.StatusSeeOther)

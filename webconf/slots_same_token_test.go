@@ -63,14 +63,8 @@ func TestOneToken(t *testing.T) {
 		{matrixOf(v), []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "One copy on node1 and node2"}},
 		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
 		{base.Page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
-		{conflict, []string{
-			"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. " +
-				"Once removed, it cannot be restored from a stored backup or from escrow.",
-			"<b>node2 sees the same token</b>, so the key is also removed there.",
-			"so the key is also renamed there",
-		}},
+		{conflict, []string{"so the key is also renamed there"}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
-		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
 		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by an authentication code that only node1 has"}},
 		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
 		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})},

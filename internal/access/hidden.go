@@ -57,6 +57,19 @@ func (h Hidden) Redact(text string) string {
 	return text
 }
 
+// RedactWords conceals each word that is the label of a hidden slot. It is for a phrase in which such a word can only be a reference.
+func (h Hidden) RedactWords(text string) string {
+	for _, label := range slices.Backward(h.Labels) {
+		done := ""
+		for at := indexWord(text, label); at >= 0; at = indexWord(text, label) {
+			done += text[:at] + Concealed
+			text = text[at+len(label):]
+		}
+		text = done + text
+	}
+	return text
+}
+
 func redactName(text, name string) (done string) {
 	for at := indexWord(text, name); at >= 0; at = indexWord(text, name) {
 		done += text[:at]

@@ -63,8 +63,8 @@ func (c *Client) callReviewed(ctx context.Context, o *Operation, q, a any) error
 		return r, err
 	}
 
-	for changed := false; ; changed = true {
-		consent, err := c.reviewer(o, dryRun, changed)
+	for refused := ""; ; {
+		consent, err := c.reviewer(o, dryRun, refused != "")
 		if err != nil {
 			return err
 		}
@@ -73,9 +73,10 @@ func (c *Client) callReviewed(ctx context.Context, o *Operation, q, a any) error
 		agreed.reviewed = consent.Digest
 		agreed.alsoOn = consent.AlsoOn
 		err = agreed.callAsking(ctx, o, q, a)
-		if consent.Digest == "" || CodeOf(err) != Unreviewed {
+		if CodeOf(err) != Unreviewed || consent.Digest == refused { // the same review would be refused again
 			return err
 		}
+		refused = consent.Digest
 	}
 }
 

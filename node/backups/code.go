@@ -106,6 +106,15 @@ func (b *Backups) DiscardCode(actor fsm.Actor) { b.codes.forget(actor) }
 // ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
 // current owner.
 func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte) error {
+	return b.confirmCode(ctx, actor, typed, false)
+}
+
+// ConfirmCurrentCode is ConfirmCode for a user who keeps the current code, although a new one may have been shown.
+func (b *Backups) ConfirmCurrentCode(ctx context.Context, actor fsm.Actor, typed []byte) error {
+	return b.confirmCode(ctx, actor, typed, true)
+}
+
+func (b *Backups) confirmCode(ctx context.Context, actor fsm.Actor, typed []byte, keeps bool) error {
 	defer clear(typed)
 	if err := actor.InPerson(); err != nil {
 		return err
@@ -127,6 +136,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	old := s.Backup.Code.Digest()
 	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
 	group, shown := b.codes.differs(actor, c, old)
+	shown = shown && !keeps
 	if old == backup.Digest(public) && shown { // otherwise the person would believe that the code was replaced
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
 	}

@@ -122,6 +122,13 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 	return err
 }
 
+// review shows the review of an act in a slot, for an action that changes something before it begins the act.
+func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
+	act.Permission = fsm.MayManageKeys
+	act.Object = "slot/" + slot
+	return i.h.State().Review(ctx, act.Begin(fsm.NewID()), act.Actor)
+}
+
 // Bring imports a private key from a file into this node's token, which verifies it against the announced public key.
 func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b BroughtKey) (Created, error) {
 	key, err := b.key()
@@ -130,11 +137,6 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 	}
 
 	what, err := i.resolvePurpose(slot, b.Kind, func(kind string) string { return kind })
-	if err != nil {
-		return Created{}, err
-	}
-
-	transport, err := i.receiver(ctx, slot)
 	if err != nil {
 		return Created{}, err
 	}
@@ -174,6 +176,15 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return Created{}, err
 		}
+	}
+
+	if err := i.review(ctx, slot, act); err != nil { // before the token gets a transport key
+		return Created{}, err
+	}
+
+	transport, err := i.receiver(ctx, slot)
+	if err != nil {
+		return Created{}, err
 	}
 
 	err = i.add(ctx, token, slot, "a key from a file was stored", act, hsm.KeySpec{ID: key.ID, Label: key.Label}, func(ctx context.Context) error {

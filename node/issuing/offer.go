@@ -166,7 +166,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 
 	if !t.Stays {
 		if d.NotExtractable {
-			local.Show(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Text: "It is non-extractable, so Keyferry can neither copy it nor back it up"})
+			local.Show(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: true,
+				Text: "It is non-extractable, so Keyferry can neither copy it nor back it up"})
 		}
 		return s, nil
 	}

@@ -23,7 +23,7 @@ func TestRequestForACAIsPointedOut(t *testing.T) {
 	for use, warns := range map[string]bool{"": true, ForCA: false} {
 		ctx, review := local.Collect(t.Context())
 		signed, err := i.SignRequest(ctx, nodetest.Console, "CA", root, Signing{Request: request, Use: use})
-		shown := review.Take()
+		shown, _ := review.Take()
 		if err != nil || (len(shown) > 0) != warns || strings.Contains(fmt.Sprint(signed.Plan.Warnings), "no purpose was given") != warns {
 			t.Errorf("purpose %q: %v, %+v, %q", use, err, shown, signed.Plan.Warnings)
 		}

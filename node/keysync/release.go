@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -140,26 +141,35 @@ type Decided struct {
 
 // Release allows waiting keys to be copied, as soon as a node that holds them can send them.
 func (y *Decisions) Release(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
-	return y.decide(c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(keys, nodes []string) error {
-		return y.h.Apply(ctx, &fsm.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
+	return y.decide(ctx, actor, c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(b batch) []fsm.Command {
+		return []fsm.Command{&fsm.ReleaseKeys{Slot: c.Slot, Keys: b.keys, Nodes: b.nodes}}
 	})
 }
 
 // Restore allows keys back on nodes where they were removed. In manual mode, it allows packages to contain them.
 func (y *Decisions) Restore(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
-	return y.decide(c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(keys, nodes []string) error {
-		for _, node := range nodes {
-			if err := y.around.Keys.Restore(ctx, actor, c.Slot, node, keys); err != nil {
-				return err
-			}
+	return y.decide(ctx, actor, c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(b batch) (list []fsm.Command) {
+		for _, node := range b.nodes {
+			list = append(list, &fsm.RestoreKeys{Slot: c.Slot, Node: node, Keys: b.keys})
 		}
-		return nil
+		return list
 	})
 }
 
-// decide calls do for each batch of chosen keys with the same nodes. If approval is needed, it requests it for every batch and
+// applyAll applies commands until one fails.
+func (y *Decisions) applyAll(ctx context.Context, actor fsm.Actor, commands []fsm.Command) error {
+	for _, cmd := range commands {
+		if err := y.h.Apply(ctx, cmd, actor); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decide applies the commands for each batch of chosen keys with the same nodes. If approval is needed, it requests it for every batch and
 // returns the first request as the error.
-func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey, do func(keys, nodes []string) error) (Decided, error) {
+func (y *Decisions) decide(ctx context.Context, actor fsm.Actor, c Choice, what string, of func(Waiting) []WaitingKey,
+	commands func(batch) []fsm.Command) (Decided, error) {
 	s := y.h.State()
 	if _, ok := s.Slots[c.Slot]; !ok {
 		return Decided{}, noSlot(c.Slot)
@@ -168,9 +178,15 @@ func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey,
 	if err != nil {
 		return Decided{}, err
 	}
+
+	all := batches(chosen)
+	for _, b := range all {
+		local.Announce(ctx, commands(b)...)
+	}
+
 	d, nodes, waits := Decided{Slot: c.Slot}, map[string]bool{}, error(nil)
-	for _, g := range batches(chosen) {
-		err := do(g.keys, g.nodes)
+	for _, g := range all {
+		err := y.applyAll(ctx, actor, commands(g))
 		switch {
 		case errors.Is(err, fsm.NeedsApproval):
 			if waits == nil {

@@ -91,6 +91,9 @@ func hasKey(a fsm.Account, now time.Time) bool {
 	return len(a.Passkeys) > 0 || slices.ContainsFunc(a.Certificates, func(c fsm.ClientCertificate) bool { return now.Before(c.NotAfter) })
 }
 
+// HasKey reports whether an account has a passkey or a valid certificate to log in with.
+func (a *Accounts) HasKey(name string) bool { return hasKey(a.h.State().Accounts[name], time.Now()) }
+
 // checkInTurn is checkPassword for strangers, who wait in a queue.
 func (a *Accounts) checkInTurn(ctx context.Context, name, password, from string) (fsm.Account, error) {
 	leave, err := a.queue.enter(ctx, from)

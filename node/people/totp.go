@@ -37,7 +37,7 @@ func sealLabel(account string) []byte { return []byte("keyferry totp\x00" + acco
 func (a *Accounts) seal(ctx context.Context, account, password string, secret []byte) (salt, sealed []byte, err error) {
 	salt = make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, canonical(password), salt, a.cost)
+	aead, err := a.sealer(ctx, a.storedForm(password), salt, a.cost)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -117,6 +117,17 @@ type Enrolment struct {
 	salt, sealed  []byte
 	secret        []byte
 	until         time.Time
+}
+
+// ExtendedLike returns the enrolment with the time of a later one, or that later one if the password has changed since.
+func (e *Enrolment) ExtendedLike(later *Enrolment) *Enrolment {
+	if e.account != later.account || e.hash != later.hash {
+		return later
+	}
+
+	extended := *e
+	extended.until = later.until
+	return &extended
 }
 
 // BeginTOTP creates a TOTP secret for the actor. It needs the password to encrypt the secret.

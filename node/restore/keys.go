@@ -197,6 +197,10 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 		return nil, err
 	}
 
+	for _, act := range rs.restoreActs(actor, open.view, wanted) {
+		local.Announce(ctx, act)
+	}
+
 	jobs, held := rs.importParts(ctx, open, wanted)
 	if held = append(held, blocked...); len(held) > 0 {
 		return jobs, held
@@ -221,14 +225,9 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 		return Opened{}, err
 	}
 
-	bySlot := map[string][]string{}
-	for k := range wanted {
-		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
-	}
-
-	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
-		if err := rs.h.State().CheckUses(rs.restoreAct(actor, open.view, slot, bySlot[slot], wanted), actor); err != nil {
-			blocked = append(blocked, notRestored(slot, err))
+	for _, act := range rs.restoreActs(actor, open.view, wanted) {
+		if err := rs.h.State().CheckUses(act, actor); err != nil {
+			blocked = append(blocked, notRestored(act.Slot, err))
 		}
 	}
 
@@ -237,6 +236,21 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 	}
 	open.progress.selects(wanted)
 	return rs.Opened(actor, r.ID)
+}
+
+// restoreActs returns an act for each slot with wanted keys, to check or review a restore before it begins.
+func (rs *Restores) restoreActs(actor fsm.Actor, from Opened, wanted map[slotKey]Key) (list []*fsm.BeginAct) {
+	bySlot := map[string][]string{}
+	for k := range wanted {
+		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
+	}
+
+	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
+		act := rs.restoreAct(actor, from, slot, bySlot[slot], wanted)
+		act.ID = fsm.NewID()
+		list = append(list, act)
+	}
+	return list
 }
 
 // consequences returns what a choice has to confirm.

@@ -17,7 +17,6 @@ import (
 var declared = map[string][]Consequence{
 	"key.remove-here":   {{Final, "The key is deleted from this token", "It comes back only from another node, a backup or escrow."}},
 	"deletions.confirm": {{Final, "The keys are destroyed on the other nodes", "Only a backup or escrow can bring them back."}},
-	"slot.forget":       {{Final, "The protections of the removed tokens are forgotten", "Their keys can come back into any slot."}},
 	"account.remove": {
 		{Final, "The account is deleted", "So are its roles, its second factors, its API tokens and its shares as a custodian."},
 		{Next, "Its actions stay in the audit log", "A later account with this name would look like the same person there."},

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
 func TestIsolationNamesWhoIsExcluded(t *testing.T) {
@@ -29,6 +30,19 @@ func TestHiddenSlotsAreComparedWithoutNames(t *testing.T) {
 		t.Errorf("the review names what is isolated: %s", text)
 	}
 	checkSays(t, compare(seen, whole), Keys, "Slots that you do not see", "")
+}
+
+func TestNewCodeClosesTheSlotWhereTheTokenIsShared(t *testing.T) {
+	apart := withMode(healthy(2), fsm.Manual)
+	shared := withSlot(apart, func(s *fsm.Slot) {
+		for node, seat := range s.Seats {
+			seat.KeyRing = "one"
+			s.Seats = statetest.Set(s.Seats, node, seat)
+		}
+	})
+
+	checkSays(t, dryRun(t, shared, act("slot.change-code")), Programs, "Slot "+slot, "The same token is seen by node2")
+	checkSays(t, dryRun(t, apart, act("slot.change-code")), Programs, "Slot "+slot, "")
 }
 
 func TestEachCustodianIsNeeded(t *testing.T) {

@@ -55,13 +55,15 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 			}
 			return nil
 		}
-		first.Do(func() { verdict = g.check(ctx, s, cmd, actor, known.Take()) })
+		first.Do(func() { verdict = g.check(ctx, s, cmd, actor, known) })
 		return verdict
 	})
 }
 
 // check returns nil if the command may go to the cluster. If the person must first see its consequences, the error has the review.
-func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor, known []local.Consequence) error {
+func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor, list *local.List) error {
+	known, steps := list.Take()
+
 	// An action counts its local consequences as confirmed if its command passes, so none of the shortcuts below may skip them.
 	mustShow := slices.ContainsFunc(known, func(k local.Consequence) bool { return k.Kind != local.Next })
 	if g.Further && !mustShow {
@@ -78,14 +80,16 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 		c, err = g.try(g.Log.State().Whole(), cmd, actor)
 	}
 
+	repeated := c.Approved && g.Seen == "" // its review was confirmed with the request for approval
 	switch {
-	case !g.DryRun && !mustShow && (err != nil || c.Approved): // the cluster will refuse it and record that, or it has already been approved
+	case !g.DryRun && !mustShow && (err != nil || repeated): // after an error, the cluster will refuse it and record that
 		return nil
 	case err != nil:
 		return err
 	}
 
 	c.local = known
+	c.later = g.trySteps(c.After, steps, actor)
 	r := c.run()
 	if g.DryRun || (r.Asks() && r.Digest != g.Seen) {
 		return acts.Refusing(stopped{r}) // as a refusal, so that no caller records it as a failure
@@ -100,6 +104,19 @@ func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison,
 	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
 	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
 	return c, s.ConcealRefusal(err, actor)
+}
+
+// trySteps previews commands, each on the result of the one before. It leaves out those that the cluster would refuse, such as a repetition
+// of the first command.
+func (g Gate) trySteps(s *fsm.State, steps []fsm.Command, actor fsm.Actor) (list []comparison) {
+	for _, cmd := range steps {
+		c, err := g.try(s, cmd, actor)
+		if err == nil {
+			list = append(list, c)
+			s = c.After
+		}
+	}
+	return list
 }
 
 type stopped struct{ review Review }

@@ -3,6 +3,7 @@ package review
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/access/review/local"
@@ -58,6 +59,23 @@ func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 				t.Errorf("got %v, want a review: %t", err, c.stops)
 			}
 		})
+	}
+}
+
+// The request must not stop halfway, so the review at its first command covers the announced ones too.
+func TestAnnouncedCommandsAreReviewed(t *testing.T) {
+	s := healthy(3)
+	g := gateOf(s)
+	ctx := g.Guard(t.Context())
+	local.Announce(ctx, destroy(firstKey), destroy(secondKey))
+
+	r, _ := Of(s.Review(ctx, destroy(firstKey), console))
+	checkSays(t, r, Final, "Key key-0002", "destroyed on every node")
+	if n := strings.Count(r.Paragraph(), "Key key-0001: It is destroyed"); n != 1 {
+		t.Errorf("the first key is listed %d times", n)
+	}
+	if r.Digest == dryRun(t, s, destroy(firstKey)).Digest {
+		t.Error("the review of the first command confirms both")
 	}
 }
 

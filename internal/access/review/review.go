@@ -91,6 +91,7 @@ type comparison struct {
 	peers   Peers
 	offline []string
 	local   []local.Consequence
+	later   []comparison // of the further commands of the request
 	review  Review
 	shown   []string // the input of the digest
 }
@@ -117,6 +118,7 @@ func (c *comparison) run() Review {
 	c.listLosses()
 	c.listRemovals()
 	c.listNodesLeftOut()
+	c.listLater()
 	if c.declaresTheft() {
 		c.shown = []string{c.Detail}
 	}
@@ -162,6 +164,22 @@ func (c *comparison) compareHiddenSlots() {
 		if whole.review.Has(effect.Kind) {
 			c.add(effect.Kind, "Slots that you do not see", "%s", effect.Text)
 		}
+	}
+}
+
+// listLater adds what the further commands of the request do, without repeating a consequence.
+func (c *comparison) listLater() {
+	for _, step := range c.later {
+		r := step.run()
+		for _, next := range r.Consequences {
+			if !slices.Contains(c.review.Consequences, next) {
+				c.review.Consequences = append(c.review.Consequences, next)
+			}
+		}
+
+		c.warn(r.Warning)
+		c.review.Slots = slices.Compact(slices.Sorted(slices.Values(append(c.review.Slots, r.Slots...))))
+		c.shown = append(c.shown, r.Digest)
 	}
 }
 

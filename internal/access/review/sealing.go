@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -24,8 +25,8 @@ const (
 	noWayBack = "No further node or backup can get a key after that."
 )
 
-// bringsKeys are the acts that put keys on a token from a backup, from escrow or from a package file.
-var bringsKeys = []string{"backup.restore", "escrow.recover", "sync.import"}
+// bringsKeys are the acts that put keys on a token from a backup, from escrow, or from a package or key file.
+var bringsKeys = []string{"backup.restore", "escrow.recover", "sync.import", "key.import"}
 
 // compareSealing lists what the action changes about making the keys of a slot non-extractable.
 func (c *comparison) compareSealing(label string) {
@@ -128,7 +129,8 @@ func (c *comparison) listFutureSeals(label string) {
 			"That backup is their last: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time.")
 	}
 
-	if is.Seal && label == c.Slot && (c.Act == "key.create" || c.Act == "key.import") {
+	born := slices.ContainsFunc(c.local, func(k local.Consequence) bool { return k.Field == "not_extractable" }) // it needs no order
+	if is.Seal && !born && label == c.Slot && (c.Act == "key.create" || c.Act == "key.import") {
 		c.listNewKeySeal(label)
 	}
 	if act, _ := c.Command.(*fsm.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
@@ -173,7 +175,7 @@ func (c *comparison) listBroughtSeals(label string) {
 	}
 
 	var names []string
-	for _, k := range act.Keys.Items() {
+	for _, k := range c.broughtKeys(act) {
 		if _, pending := sealing.OrderOf(c.After, label, k.Fingerprint); pending { // compareSealing lists it
 			continue
 		}
@@ -182,7 +184,7 @@ func (c *comparison) listBroughtSeals(label string) {
 		key.Fingerprint = k.Fingerprint
 		key.Extractable = true
 		_, ordered := fsm.SealOrderOf(c.After, label, key)
-		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal // the settings may cover its type
+		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal && act.Act != "key.import" // the settings may cover its type; see listNewKeySeal
 		if ordered || unknown || fsm.WasSealed(c.After, label, k.Fingerprint) {
 			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
 		}
@@ -192,6 +194,25 @@ func (c *comparison) listBroughtSeals(label string) {
 		slices.Sort(names)
 		c.listSeals(label, names, "any copies and backups that are still missing")
 	}
+}
+
+// broughtKeys returns the keys that an act puts on a token. Only some acts name them; the others have them in their package or audit scope.
+func (c *comparison) broughtKeys(act *fsm.BeginAct) []fsm.ActKey {
+	keys := act.Keys.Items()
+	if len(keys) > 0 {
+		return keys
+	}
+
+	prints := act.Scope.Keys.Items()
+	id, _ := strings.CutPrefix(act.Scope.Related, fsm.RelatedPackage)
+	if p, known := c.Before.Packages[id]; known {
+		prints = p.Keys
+	}
+
+	for _, fp := range prints {
+		keys = append(keys, fsm.ActKey{Fingerprint: fp})
+	}
+	return keys
 }
 
 // A sealingStep is what an action does toward the conditions of the orders in a slot. Much of that is not in the state after it, because

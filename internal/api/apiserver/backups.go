@@ -131,6 +131,9 @@ func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.Vie
 	if q.Discard {
 		return c.backupStatus(nil)
 	}
+	if q.Again {
+		return c.backupStatus(c.m.Backups.ConfirmCurrentCode(c.ctx, c.actor, []byte(q.Code)))
+	}
 	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.actor, []byte(q.Code)))
 }
 

@@ -166,7 +166,7 @@ func (c concealer) value(t valueType, value, first string) string {
 	case appValue:
 		return nameIf(c.whole.hasObject("app", value) && !c.hidden.Objects["app/"+value], value)
 	case phraseValue:
-		return c.hidden.Redact(value)
+		return c.hidden.RedactWords(value)
 	}
 
 	return value

@@ -18,6 +18,7 @@ type Output struct {
 	Mode      fs.FileMode // of a new file; the umask does not apply
 	Owner     *Owner      // of a new file, if that is not this user
 	MustBeNew bool        // an existing regular file is an error that matches fs.ErrExist
+	Precious  bool        // losing the old content is worse than losing its owner or attributes, as for a backup
 
 	Stdout io.Writer         // if set, replaces this process's standard output
 	Warn   func(text string) // if set, learns what the file has lost
@@ -30,7 +31,8 @@ type Owner struct{ UID, GID int }
 // if fill succeeds, and most reasons why it cannot be written are found before fill is called.
 //
 // Symbolic links are followed. An existing file keeps its owner, group, mode, access control list and extended attributes. It is replaced
-// atomically where that is possible, and otherwise overwritten: if it is mounted or has hard links, or if this user may not create its like.
+// atomically where that is possible, and otherwise overwritten: if it is mounted, or if this user may not create its like.
+// Other hard links keep the old content, because they are often earlier generations.
 func Save(o Output, fill func(*os.File) error) error {
 	target, old, err := resolve(o.Path)
 	if err != nil {
@@ -147,18 +149,25 @@ func (o Output) create(target string, next *os.File) error {
 
 // replace gives the content of next to the existing file target.
 func (o Output) replace(target string, old fs.FileInfo, next *os.File) error {
-	if stat(old).Nlink == 1 && copyAttributes(target, old, next) == nil {
-		// A file that is mounted, as into a container, is busy.
+	if stat(old).Nlink > 1 {
+		o.warn("%s has other hard links, which keep the old content.", target)
+	}
+
+	// A file that is mounted, as into a container, is busy.
+	if copyAttributes(target, old, next) == nil {
 		if err := rename(next, target, false); !errors.Is(err, syscall.EBUSY) {
 			return err
 		}
+	} else if o.Precious && o.create(target, next) == nil {
+		o.warn("%s was replaced by a new file, because you may not give that its owner and permissions.", target)
+		return nil
 	}
 
 	err := overwrite(target, next)
 	if !errors.Is(err, fs.ErrPermission) || o.create(target, next) != nil {
 		return err
 	}
-	o.warn("%s could not be written, so a new file has taken its name, without its owner, permissions and hard links.", target)
+	o.warn("%s could not be written, so a new file has taken its name, without its owner and permissions.", target)
 	return nil
 }
 

@@ -88,7 +88,8 @@ func TestSaveThroughLinks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	check(t, os.WriteFile("one", []byte("older and longer"), 0o600), os.Link("one", "two"), os.Symlink("two", "link"))
 	check(t, save("link"))
-	wantContent(t, "one", "new")
+	wantContent(t, "two", "new")
+	wantContent(t, "one", "older and longer") // it may be an earlier generation
 }
 
 func TestSaveInClosedDirectory(t *testing.T) {

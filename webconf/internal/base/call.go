@@ -31,6 +31,7 @@ type Call struct {
 	Form      *Form                       // that was read
 	Files     map[string][]byte           // those chosen in a small form, by field
 	needs     fsm.Permission              // of the route
+	addsKey   bool                        // see Route.AddsLoginKey
 	Review    forward.Reviewing
 
 	OnNode    string            // the other node whose answer is shown
@@ -59,7 +60,7 @@ func (c *Call) Authorize(p fsm.Permission, slot string) error {
 	if c.Actor.Kind == fsm.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
 		return errMustChange
 	}
-	if c.LacksPasskey() && p != fsm.MayKeepAccount {
+	if c.LacksPasskey() && (p != fsm.MayKeepAccount || !c.addsFirstKey()) {
 		return errNeedsPasskey
 	}
 	return httpserve.Authorize(c.Member, c.Actor, p, slot)

@@ -19,6 +19,7 @@ type Route struct {
 	forwarded bool           // see Forwardable
 	selection selectableForm // see Selectable
 	exemption string         // see Unreviewed
+	addsKey   bool           // see AddsLoginKey
 	prepares  bool           // see Prepares
 }
 
@@ -84,6 +85,12 @@ func (r Route) Exemption() string { return r.exemption }
 // form asks again only if the consequences have changed.
 func (r Route) Prepares() Route {
 	r.prepares = true
+	return r
+}
+
+// AddsLoginKey declares that a route serves to add a passkey or certificate. A session that lacks a required one can use it for the first.
+func (r Route) AddsLoginKey() Route {
+	r.addsKey = true
 	return r
 }
 

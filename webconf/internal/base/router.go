@@ -58,6 +58,7 @@ func (s *Console) guard(r Route) echo.HandlerFunc {
 			return err
 		}
 		c.needs = r.Permission
+		c.addsKey = r.addsKey
 		err := c.Authorize(r.Permission, c.slotOf())
 		if c.afterRemoval(r) && !errors.Is(err, errNoSession) {
 			return c.Member.StillMember()

@@ -30,9 +30,15 @@ func (c *Call) FromBrowser() error {
 }
 
 // LacksPasskey reports whether the session began with a password although the cluster requires a passkey or certificate. It then opens only
-// the pages of the person's own account, where they add one.
+// the page of the person's own account, and the forms that add their first one.
 func (c *Call) LacksPasskey() bool {
 	return c.Session != nil && c.Session.Data.ByPassword && c.Member.State().Settings.RequirePasskey
+}
+
+// addsFirstKey reports whether the request serves to add a passkey or certificate to an account that has none. Once the account has one, a
+// stolen password must not add another.
+func (c *Call) addsFirstKey() bool {
+	return c.addsKey && !c.Member.Accounts.HasKey(c.Actor.Name)
 }
 
 // Origin says where somebody is, for the audit trail: the address of the connection and what kind of

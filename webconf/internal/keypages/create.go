@@ -23,7 +23,6 @@ type createKeyView struct {
 	Types         []base.Choice // that the HSMs of the slots can create
 	PIVSlots      []base.Choice
 	Advice        string // which type to choose
-	Warned        bool   // the chosen type has a warning, which the user must accept
 }
 
 func newKeyPage(c *base.Call) error {
@@ -91,7 +90,6 @@ func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base
 		v.PIVSlots = append(v.PIVSlots, base.Choice{Value: s.Name, Words: s.Name + ": " + cmp.Or(s.Holds, "free"), Chosen: i == free})
 	}
 
-	v.Warned = f.Error("anyway") != "" || f.Value("anyway") != ""
 	return k.page("newkey", "Create key", f, v)
 }
 
@@ -135,9 +133,6 @@ func createKey(c *base.Call) error {
 
 	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"),
 		Replaces: f.Text("replaces"), ManagementKey: f.Secret("management_key")}
-	if warning := newKeyWarning(c, slot, n, d); warning != "" && f.Text("anyway") == "" {
-		return c.ShowAgain(f, "anyway", acts.Refuse("%s", warning), showNewKey)
-	}
 
 	ctx := c.Request().Context()
 	if c.Review.Wanted && d.PIVSlot != "" { // the review says what the new key overwrites
@@ -168,18 +163,6 @@ func createKey(c *base.Call) error {
 		return c.Done(paths.Key(slot, made.Fingerprint), note)
 	}
 	return c.Done(paths.Certificate(slot, made.Fingerprint), note)
-}
-
-// newKeyWarning returns why a new key will probably not leave its HSM, or "". If the node cannot tell, the creation reports the error.
-func newKeyWarning(c *base.Call, slot string, n issuing.NewKey, d issuing.OnDevice) string {
-	if d.NotExtractable {
-		return ""
-	}
-	offer, err := c.Member.Issuing.Offer(c.Request().Context(), slot)
-	if err != nil {
-		return ""
-	}
-	return offer.WarningFor(n.Type)
 }
 
 // newKeyField returns the field of the form that an error is about.

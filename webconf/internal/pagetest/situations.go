@@ -78,7 +78,7 @@ func addSlot(v *situation.Situation, label string, now time.Time) {
 }
 
 func addKey(v *situation.Situation, slot, label string, now time.Time) {
-	k := coverage.KeyCoverage{Slot: slot, Key: coverage.KeyName{ID: "c0ffee", Label: label, Type: "EC P-384", Class: "private", Fingerprint: fmt.Sprintf("%064x", len(v.Coverage)+1)},
+	k := coverage.KeyCoverage{Slot: slot, Key: coverage.KeyName{ID: fmt.Sprintf("c0ffee%02x", len(v.Coverage)), Label: label, Type: "EC P-384", Class: "private", Fingerprint: fmt.Sprintf("%064x", len(v.Coverage)+1)},
 		Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}, Lacking: map[string]time.Time{}, Since: now.Add(-48 * time.Hour), Certs: 1}
 	for name := range v.State.Nodes {
 		k.Nodes[name] = coverage.Present

@@ -26,7 +26,7 @@ func beginTOTP(c *base.Call) error {
 	}
 
 	if begun, ok := c.Console.Pending.Enrolments.Get(c.Session.ID()); ok {
-		return showEnrol(c, base.NewForm("first", nil), begun)
+		e = begun.ExtendedLike(e)
 	}
 	c.Console.Pending.Enrolments.Put(c.Session.ID(), e)
 	return showEnrol(c, base.NewForm("first", nil), e)

@@ -22,8 +22,8 @@ func accountRoutes() []base.Route {
 		// These routes create credentials that outlast the session. They are closed to a temporary password, which two people know.
 		base.Get("/account/custodian", fsm.MayKeepAccount, accountFormPage("custodian")),
 		base.Get("/account/totp", fsm.MayKeepAccount, accountFormPage("totp")),
-		base.Get("/account/passkeys", fsm.MayKeepAccount, accountFormPage("passkeys")),
-		base.Get("/account/certificates", fsm.MayKeepAccount, accountFormPage("certificates")),
+		base.Get("/account/passkeys", fsm.MayKeepAccount, accountFormPage("passkeys")).AddsLoginKey(),
+		base.Get("/account/certificates", fsm.MayKeepAccount, accountFormPage("certificates")).AddsLoginKey(),
 		base.Get("/account/cards", fsm.MayView, accountFormPage("cards")),
 
 		base.Post("/account/custodian", fsm.MayKeepAccount, setPassphrase),
@@ -31,9 +31,9 @@ func accountRoutes() []base.Route {
 
 		base.Post("/account/totp", fsm.MayKeepAccount, base.Throttled(beginTOTP)),
 		base.Post("/account/totp/finish", fsm.MayKeepAccount, base.Throttled(finishTOTP)),
-		base.Post("/account/passkeys", fsm.MayKeepAccount, base.Throttled(beginPasskey)),
-		base.Post("/account/passkeys/finish", fsm.MayKeepAccount, finishPasskey),
-		base.Post("/account/certificates", fsm.MayKeepAccount, addOwnCertificate),
+		base.Post("/account/passkeys", fsm.MayKeepAccount, base.Throttled(beginPasskey)).AddsLoginKey(),
+		base.Post("/account/passkeys/finish", fsm.MayKeepAccount, finishPasskey).AddsLoginKey(),
+		base.Post("/account/certificates", fsm.MayKeepAccount, addOwnCertificate).AddsLoginKey(),
 
 		base.Get("/account/remove/:factor/:id", fsm.MayKeepAccount, removeOwnPage),
 		base.Post("/account/remove/:factor/:id", fsm.MayKeepAccount, base.Throttled(removeOwnFactor)),

@@ -67,7 +67,9 @@ func CopyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 // WriteWhole saves a file that a user has named. Only its owner can read a new one. A non-nil check can read the content, and refuse it
 // before the file gets any of it.
 func (a *App) WriteWhole(file string, write func(io.Writer) error, check func(*os.File) error) error {
-	return files.Save(a.Output(file), func(f *os.File) error {
+	o := a.Output(file)
+	o.Precious = true
+	return files.Save(o, func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {
 			return err
 		}

@@ -84,6 +84,8 @@ func (a *App) printDryRun(c *cobra.Command, r review.Review) error {
 	}
 	if r.Loss != "" {
 		flags = append(flags, "--accept-loss "+Printable(r.Loss))
+	} else if a.Review.required && len(flags) == 0 {
+		flags = append(flags, "--yes")
 	}
 	if len(flags) > 0 {
 		fmt.Fprintf(a.Out, "Without a terminal, this needs %s.\n", text.And(flags))
@@ -106,7 +108,7 @@ func flagFor(c *cobra.Command, field string) string {
 // RequireAnswer is for a command that a script may run only with --yes, or with the ID of its loss. Without them, the next call that changes something asks even if the
 // output is no terminal. If nobody can be asked, the refusal has the consequences.
 func (a *App) RequireAnswer(yes bool) {
-	if !yes {
+	if !yes || a.Review.DryRun {
 		a.Review.Ask = true
 		a.Review.required = true
 	}

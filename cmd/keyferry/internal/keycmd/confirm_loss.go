@@ -45,7 +45,9 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				}
 			}
 
-			a.RequireAnswer(yes || certificate)
+			if !certificate {
+				a.RequireAnswer(yes)
+			}
 
 			var confirmed []fsm.Vanished
 			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {

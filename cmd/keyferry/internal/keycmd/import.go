@@ -113,12 +113,14 @@ func importKey(ctx context.Context, a *base.App, slot string, b issuing.BroughtK
 		}
 	}
 
-	to, err := api.GetTransportKey.Call(ctx, a.Client(), api.SlotRef{Slot: slot})
-	if err != nil {
-		return "", err
-	}
-	if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
-		return "", err
+	if !a.Review.DryRun { // the token may have to create its transport key
+		to, err := api.GetTransportKey.Call(ctx, a.Client(), api.SlotRef{Slot: slot})
+		if err != nil {
+			return "", err
+		}
+		if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
+			return "", err
+		}
 	}
 
 	made, err := api.ImportKey.Call(ctx, a.Client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, BroughtKey: b})

@@ -191,7 +191,9 @@ func ensureSlot(a *base.App, c *cobra.Command, n slots.NewSlot, preset string) e
 
 	find := func() (*base.Existing, error) { return existingSlot(c.Context(), a, n, preset) }
 	if c.Flags().Changed("node") && !base.OnlyIfNew(c) {
-		e, err := find()
+		basic := n // --node alone has never compared the purposes
+		basic.Uses = nil
+		e, err := existingSlot(c.Context(), a, basic, "")
 		switch {
 		case err != nil:
 			return err

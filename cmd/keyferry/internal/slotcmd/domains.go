@@ -64,6 +64,7 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 			ctx := c.Context()
 			client := a.Client()
 			q.SlotRef = base.SlotRef(args)
+			q.Confirm = q.Confirm && !a.Review.DryRun // so that the dry run names --yes
 			if err := askForCeremony(ctx, a, &q, spare); err != nil {
 				return err
 			}

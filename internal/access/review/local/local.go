@@ -6,6 +6,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -35,6 +36,7 @@ type Consequence struct {
 type List struct {
 	mu    sync.Mutex
 	items []Consequence
+	steps []fsm.Command
 	taken bool
 }
 
@@ -46,13 +48,13 @@ func Collect(ctx context.Context) (context.Context, *List) {
 	return context.WithValue(ctx, listKey{}, l), l
 }
 
-// Take returns the consequences. The List accepts none after that.
-func (l *List) Take() []Consequence {
+// Take returns the consequences and the announced commands. The List accepts none after that.
+func (l *List) Take() ([]Consequence, []fsm.Command) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	l.taken = true
-	return l.items
+	return l.items, l.steps
 }
 
 // Show adds consequences to the review of a request. If it returns true, the next command of the request runs only after a person has
@@ -70,6 +72,19 @@ func Show(ctx context.Context, list ...Consequence) bool {
 		l.items = append(l.items, list...)
 	}
 	return !l.taken
+}
+
+// Announce names the commands of a request that has several. Its review, at the first one, then covers them all.
+func Announce(ctx context.Context, steps ...fsm.Command) {
+	l, _ := ctx.Value(listKey{}).(*List)
+	if l == nil {
+		return
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.steps = append(l.steps, steps...)
 }
 
 // Confirm is Show for consequences that nobody may cause unknowingly. A request without a review is refused unless it has set their fields.
