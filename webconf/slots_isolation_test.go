@@ -129,7 +129,8 @@ func newTwoTeams(t *testing.T) twoTeams {
 	must(nodes[1].Slots.Deactivate(ctx, root, hiddenSlot))
 
 	alice := w.people[testAccount]
-	alice.get("/slots/"+hiddenSlot+"/isolation").wants(t, http.StatusOK, "have a role that names it: ida and ivo", "no longer work with it: alice and carl")
+	alice.get("/slots/"+hiddenSlot+"/isolation").wants(t, http.StatusOK, "have a role that names it: ida and ivo")
+	alice.send("/slots/"+hiddenSlot+"/isolation", "isolated", "yes").wants(t, http.StatusConflict, "no longer work with it: alice and carl")
 	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "yes")).wants(t, http.StatusOK, "is now isolated", "End isolation")
 	alice.post("/slots/open/isolation", "isolated", "yes").wants(t, http.StatusUnprocessableEntity, "master escrow key")
 	alice.follow(alice.post("/policies", "slot", hiddenSlot, "act", "key.destroy", "needs", "1")).wants(t, http.StatusOK, "by the slot’s own officers")

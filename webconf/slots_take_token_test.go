@@ -58,21 +58,17 @@ func TestTakeToken(t *testing.T) {
 	b := a.loggedIn(t)
 	b.post("/hsm/reload", "module", "luna").wants(t, http.StatusNotFound)
 	form := b.get(takeLink(t, b, token.Serial))
-	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "get CKR_PIN_INCORRECT", "the token shows 1 public key")
+	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "the token shows 1 public key")
 	if !checked(form, "mode", fsm.Manual) || !checked(form, "sync", fsm.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}
 
-	fields := func(mode, code string, more ...string) []string {
-		return append([]string{"label", "legacy", "serial", token.Serial, "module", "softhsm", "sync", "manual", "mode", mode, "present", code}, more...)
+	fields := func(mode, code string) []string {
+		return []string{"label", "legacy", "serial", token.Serial, "module", "softhsm", "sync", "manual", "mode", mode, "present", code}
 	}
 
 	b.post("/new-slot", fields("manual", "wrong code")...).wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
-	refused := b.post("/new-slot", fields("generated", testCode)...)
-	refused.wants(t, http.StatusUnprocessableEntity, "would be replaced by a generated one")
-	if !strings.Contains(refused.body, `href="#slot-replace_code"`) {
-		t.Error("the error does not lead to the box")
-	}
+	b.send("/new-slot", fields("generated", testCode)...).wants(t, http.StatusConflict, "get CKR_PIN_INCORRECT", "Root on node1")
 
 	b.follow(b.post("/new-slot", fields("manual", testCode)...)).wants(t, http.StatusOK,
 		"Slot legacy is ready on node1.", "It holds 1 key. Other nodes get these keys only if somebody releases or copies them", token.Serial)
@@ -85,7 +81,7 @@ func TestTakeToken(t *testing.T) {
 		"Anyone who knows its authentication code can use it in a slot again.", "No slots yet")
 	b.get("/slots/legacy").wants(t, http.StatusNotFound)
 	b.get("/audit?text=legacy").wants(t, http.StatusOK, "Slot removed from a node", "alice")
-	b.follow(b.post("/new-slot", fields("generated", testCode, "replace_code", "yes")...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.")
+	b.follow(b.post("/new-slot", fields("generated", testCode)...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.")
 	if err := token.TryCode(t.Context(), []byte(testCode)); err == nil {
 		t.Error("the code was to be replaced")
 	}
@@ -146,8 +142,7 @@ func TestRemovedSlotPages(t *testing.T) {
 	alice.get("/slots/ca/forget").wants(t, http.StatusNotFound)
 }
 
-// TestSlotsOfPeopleInABrowser looks at the forms that create and remove slots, where nodes differ in who guards a slot, with the
-// boxes that have to be ticked.
+// TestSlotsOfPeopleInABrowser looks at the forms that create and remove slots, where nodes differ in who guards a slot.
 func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
@@ -180,24 +175,16 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	c.do(chromedp.EmulateViewport(1440, 900), chromedp.Navigate(one.site.URL+link), chromedp.WaitVisible(chromedp.ID("login-name")),
 		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.ID("slot-present")))
-	shown := func(id string) bool {
-		return evaluate[bool](c, `document.getElementById("`+id+`").checkVisibility()`)
-	}
-	if shown("slot-replace_code") || !shown("slot-send_keys") {
-		t.Error("with the code that stays, a box is shown for its replacement, or none for keys that go")
-	}
 
 	c.tour([]seen{
-		{"take", one.site.URL + link, func(c *chromium) {
-			c.do(chromedp.Click(chromedp.CSS(`input[name="mode"][value="generated"]`)), chromedp.WaitVisible(chromedp.ID("slot-replace_code")))
-		}},
+		at(one, "take", link),
 		at(one, "take-new", alone), at(one, "slots-differ", "/slots"),
 		at(one, "slot-differs", "/slots/Signing"), at(one, "slot-mode", "/slots/Signing/mode"), at(one, "slot-remove", "/slots/Signing/remove?on=node1&on=node2"),
 	}, []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, allRules}})
 
 	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.Click(chromedp.ID("remove")), chromedp.Click(chromedp.CSS(`[name="on"][value="node1"]`)),
-		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.ID("remove-confirm")),
-		chromedp.Click(chromedp.CSS("main .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
+		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.CSS(`main button[name="confirm"]`)),
+		chromedp.Click(chromedp.CSS(`#review [name="accept_loss"]`)), chromedp.Click(chromedp.CSS("#review .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {
 		t.Errorf("after the removal: %s", text)
 	}

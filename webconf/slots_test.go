@@ -225,12 +225,12 @@ func TestSlotStates(t *testing.T) {
 		{large, slotList(large), []string{"Active on 99 nodes", "Not working on node99"}, nil, ""},
 		{large, slotMain(large, "Slot01"), []string{"Not working", "1 to 20 of 100"}, nil, ""},
 		{mixed, slotMain(mixed, "Slot01"), []string{"The node is offline", "Repair : token on node5", "Create here : on node4", "activated without people"}, nil, ""},
-		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "Plan a restart of ejbca on node2", "only needed if another program"}, nil,
+		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "enter it to set the new code on node2 too"}, nil,
 			"node1 node2 node3 node5"},
 		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first",
-			"with the current code. web would be left without an authentication code"}, nil, "node1 node2 node3"},
+			"no longer log in with the current authentication code"}, nil, "node1 node2 node3"},
 		{mixed, slotFormPage(mixed, "Slot01", "activate", nil), nil, nil, "node2"},
-		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"No application is known"}, nil, "node1"},
+		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"no longer log in with the current authentication code"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
 	} {
 		c.page.Permits = func(fsm.Permission, string) bool { return true }

@@ -252,7 +252,7 @@ func TestPolicyByPages(t *testing.T) {
 
 	waits := b.get("/sync/waiting")
 	waits.wants(t, http.StatusOK, "Awaiting release: slot CA")
-	b.get("/alerts").wants(t, http.StatusOK, "1 key in slot CA is waiting to be released", "after a crypto officer has released")
+	b.get("/alerts").wants(t, http.StatusOK, "1 key in slot CA is waiting to be released", "is not copied to all nodes before a release")
 	b.get("/approvals").wants(t, http.StatusOK, "Waiting for you", "Release 1 key", "Release selected key")
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(waits.body)[1]
 	b.post("/sync/release", "slot", "CA").wants(t, http.StatusUnprocessableEntity, "Select at least one key")

@@ -81,6 +81,9 @@ type Sealer interface {
 func (g *Registry) library(id string) (libraries.Library, error) {
 	list := g.Installed()
 	i := slices.IndexFunc(list, func(l libraries.Library) bool { return l.ID == id })
+	if at := slices.IndexFunc(list, func(l libraries.Library) bool { return l.Path == id }); i < 0 && at >= 0 {
+		return libraries.Library{}, acts.Refuse("the configuration has this library under the name %q: give that instead of its path", list[at].ID)
+	}
 	if i < 0 {
 		return libraries.Library{}, acts.Refuse("%q is not a PKCS#11 library that is installed on node %s: "+
 			"install it, or have root add it to the configuration as [[library]]", id, g.Node)

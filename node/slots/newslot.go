@@ -283,6 +283,9 @@ func (s *Slots) checkCustody(ctx context.Context, n NewSlot, same bool) error {
 		alone.Text = fmt.Sprintf("Slot %s was in %s mode before the restore. "+
 			"In %s mode %s would activate it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, ModeName(n.Mode), me)
 		list = append(list, alone)
+	case n.Serial != "":
+		list = append(list, local.Consequence{Kind: local.Access, Subject: "Root on " + me,
+			Text: "Can use the keys of token " + n.Serial + " at any time, because the node stores its authentication code"})
 	}
 
 	return local.Confirm(ctx, list...)

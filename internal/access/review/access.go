@@ -2,6 +2,7 @@ package review
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/access"
@@ -9,6 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
+
+var checkValue = regexp.MustCompile(`recovery code \(check value [^)]*\)`)
 
 // compareAccess lists who gains access to existing keys by the action, and warns where that extends to keys in escrow.
 func (c *comparison) compareAccess() {
@@ -45,6 +48,9 @@ func (c *comparison) compareAccess() {
 			section.Title = "The new key"
 		}
 		for _, line := range section.Lines {
+			if _, newCode := c.Command.(*fsm.SetRecoveryCode); newCode { // it is reviewed before it exists, so its check value is not known
+				line.Who = checkValue.ReplaceAllString(line.Who, "new recovery code")
+			}
 			c.add(Access, line.Who, "%s: %s", section.Title, line.How)
 		}
 	}

@@ -50,11 +50,11 @@ func (c *comparison) describeDestruction(cmd *fsm.DestroyKey) {
 	way := catalog.FallbackOf(c.Before, cmd.Slot, cmd.Key)
 	switch {
 	case way.Backup.File != "":
-		c.add(Keys, subject, "Afterwards it %s. Its last backup stays for 14 more days.", way.Words())
+		c.add(Keys, subject, "Afterwards it %s. Its last backup stays for 14 more days.", fleeting(way.Words()))
 	case way.Escrow || way.Status == catalog.Unknown:
 		c.add(Keys, subject, "Afterwards it %s.", way.Words())
 	default:
-		c.add(Final, subject, "It is lost for good: it %s.", way.Words())
+		c.warn(subject + " will be lost for good: it " + way.Words() + ".")
 	}
 
 	c.add(Next, "Its signatures stay valid", "Revoke its certificates if they should no longer be trusted.")

@@ -25,6 +25,20 @@ func TestWhatNeedsAConfirmation(t *testing.T) {
 	}
 }
 
+// A recovery code is reviewed with a stand-in, and then again when it is typed back.
+func TestDigestIsTheSameForEachNewRecoveryCode(t *testing.T) {
+	s := healthy(1)
+	replace := func(first byte) Review {
+		public := slices.Clone(s.Backup.Code.Public)
+		public[len(public)-1] ^= first
+		return dryRun(t, s, &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest(), Lock: []byte("{}")})
+	}
+
+	if one, other := replace(1), replace(2); !one.Has(Access) || one.Digest != other.Digest {
+		t.Errorf("the reviews differ, or name no access:\n%s\n%s", one.Paragraph(), other.Paragraph())
+	}
+}
+
 // A person who has read that a backup has the key has not agreed to lose it.
 func TestDigestChangesWithTheWayBack(t *testing.T) {
 	s := healthy(3)
@@ -32,7 +46,7 @@ func TestDigestChangesWithTheWayBack(t *testing.T) {
 	unsaved := dryRun(t, withoutBackups(s), destroy(firstKey))
 
 	checkSays(t, saved, Keys, "Key key-0001", "can be restored from the backup")
-	checkSays(t, unsaved, Final, "Key key-0001", "lost for good")
+	checkWarns(t, unsaved, "Key key-0001 will be lost for good")
 	if saved.Digest == unsaved.Digest {
 		t.Error("both reviews have one digest")
 	}

@@ -53,6 +53,17 @@ func (c *comparison) compareKnownCodes() {
 	}
 }
 
+// listNewCodes names the tokens whose authentication code people have, and that get another.
+func (c *comparison) listNewCodes(label string) {
+	changed := slices.DeleteFunc(sorted(c.Before.Slots[label].Seats), func(node string) bool {
+		_, newCode := c.seatAfter(label, node)
+		return !newCode || c.Before.Slots[label].Seats[node].Mode != fsm.Manual
+	})
+	if len(changed) > 0 {
+		c.add(Next, "Slot "+label, "Gets a new authentication code on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
+	}
+}
+
 // compareSharedTokens lists the nodes on which a slot closes, because they see a token whose code another node changes.
 func (c *comparison) compareSharedTokens(label string) {
 	var closed []string

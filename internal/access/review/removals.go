@@ -83,6 +83,10 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 			"If the token was only locked, nobody can use it after that: try the stored code again first.")
 	}
 
+	if hasLastCopies && !withNode {
+		c.add(Next, subject, "It stays in the HSM with its keys.")
+	}
+
 	// An active token is listed just before it is removed.
 	if held.Reported.IsZero() && (withNode || seat.State != fsm.Active) {
 		c.add(Keys, subject, "It is not known which keys are on it.")
@@ -120,9 +124,8 @@ func (c *comparison) listLastCopies(label string, keys map[string]fsm.Held, node
 		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	subject := "Last copies in slot " + label
-	for _, sentence := range catalog.Sentences(catalog.FallbacksOf(c.Before.Whole(), label, byLabel, machine)) {
-		c.add(Keys, subject, "%s.", sentence)
-	}
+	ways := catalog.Sentences(catalog.FallbacksOf(c.Before.Whole(), label, byLabel, machine))
+	c.add(Keys, subject, "%s.", fleeting(strings.Join(ways, ". "))) // listLosses binds the answer to these keys
 
 	offline := slices.DeleteFunc(slices.Clone(c.offline), func(node string) bool {
 		has := func(k fsm.Held) bool { return c.Before.Keys[label][node].Keys[k.Fingerprint].Fingerprint != "" }
@@ -228,7 +231,7 @@ func (c *comparison) listForgotten(label string) {
 		c.add(Keys, "Slot "+label, "Keys that only the removed tokens have: %s.", text.Some(slices.Sorted(maps.Values(alone)), maxNames))
 	}
 	if len(remaining) > 0 {
-		c.add(Keys, "Copies that can bring the keys back", "%s", strings.Join(remaining, " "))
+		c.add(Keys, "Copies that can bring the keys back", "%s", fleeting(strings.Join(remaining, " ")))
 	}
 }
 

@@ -131,6 +131,7 @@ func (c *comparison) compareSlot(label string) {
 	c.compareApplications(label)
 	c.compareApplicationKeys(label)
 	c.compareClients(label)
+	c.listNewCodes(label)
 	c.compareSharedTokens(label)
 	c.compareCustodians(label)
 	c.compareWithEscrow(label)
@@ -193,8 +194,9 @@ func (c *comparison) listLocal() {
 	}
 }
 
-// A fleeting text names the keys that a slot happens to have now. The digest leaves it out, or an action on a slot that keeps getting
-// keys could never be confirmed. Never use it for keys that are lost or sealed, unless the ID of a loss covers them.
+// A fleeting text names what changes all the time without mattering: the keys that a slot happens to have, or the newest backup. The digest
+// leaves it out, or an action on a busy slot could never be confirmed. Keys that are lost or sealed must also be in a text that is not
+// fleeting, or in the ID of a loss.
 type fleeting string
 
 // add lists a consequence. A confirmation is bound to its whole text, except for fleeting arguments.

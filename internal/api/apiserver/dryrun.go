@@ -21,6 +21,12 @@ func (r route) dryRun() route {
 		}
 
 		gate := c.gate()
+		for _, node := range gate.Others {
+			if _, member := c.m.State().Nodes[node]; !member && node != "" {
+				return httperr.NotFound("%s names a node that is not in this cluster", api.AlsoOnParam)
+			}
+		}
+
 		gate.DryRun = true
 		c.ctx = gate.Guard(c.ctx)
 		c.dryRun = true

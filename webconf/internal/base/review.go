@@ -21,6 +21,9 @@ import (
 // ReviewedField has the ID of a pending form.
 const ReviewedField = "review_id"
 
+// fromField has the page to which "Cancel" leads, in a form whose address does not tell.
+const fromField = "review_from"
+
 // beginReview decides whether a request gets a review. A script that posts a form does not ask for HTML, and gets none.
 func (c *Call) beginReview() {
 	if c.Via != nil {
@@ -123,9 +126,13 @@ func (c *Call) askReview(err error) error {
 	return c.showReview(ReviewView{Review: r, Back: c.backFromReview()})
 }
 
-// backFromReview returns the address to which "Cancel" leads: the nearest page at or above the form's address. If that is the page of the form
-// itself, the address fills the form in again with what was entered.
+// backFromReview returns the address to which "Cancel" leads: the one that the form names, or else the nearest page at or above its own.
+// If that is the page of the form itself, the address fills the form in again with what was entered.
 func (c *Call) backFromReview() string {
+	if from := c.Request().PostForm.Get(fromField); from != "" {
+		return LocalPath(from)
+	}
+
 	sent := c.Request().URL.EscapedPath()
 	back := c.nearestPage()
 	if back != sent || c.Form == nil || c.Via != nil {

@@ -27,6 +27,7 @@ type PendingForm struct {
 type pendingForms struct {
 	mu    sync.Mutex
 	forms map[string]PendingForm
+	taken map[string]string       // the ID of the last review that each account has answered
 	ahead map[string]confirmation // by account; see Route.Prepares
 }
 
@@ -67,13 +68,22 @@ func (p *pendingForms) Put(account string, f PendingForm) (id string) {
 	defer p.mu.Unlock()
 	if p.forms == nil {
 		p.forms = map[string]PendingForm{}
+		p.taken = map[string]string{}
 	}
 	id = rand.Text()
-	path := f.Path
 	f.id = id
 	p.forms[account] = f
-	time.AfterFunc(reviewTime, func() { _, _ = p.take(account, id, path) })
+	time.AfterFunc(reviewTime, func() { p.expire(account, id) })
 	return id
+}
+
+func (p *pendingForms) expire(account, id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.forms[account].id == id {
+		delete(p.forms, account)
+	}
 }
 
 // take returns a form once.
@@ -81,11 +91,16 @@ func (p *pendingForms) take(account, id, path string) (PendingForm, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.forms[account]
+	if last, answered := p.taken[account]; answered && last == id {
+		return PendingForm{}, httperr.New(http.StatusConflict, api.Expired,
+			"this review was already confirmed or cancelled, and nothing was repeated. A password or code that was shown is still the same")
+	}
 	if f.id != id || f.Path != path || f.Values == nil {
 		return PendingForm{}, httperr.New(http.StatusConflict, api.Expired,
-			"this review was already confirmed, has expired, or was replaced by a later one: check the current state, and send the form again")
+			"this review has expired, or was replaced by a later one: check the current state, and send the form again")
 	}
 	delete(p.forms, account)
+	p.taken[account] = id
 	return f, nil
 }
 

@@ -257,7 +257,7 @@ func revokeClientPage(c *base.Call, client fsm.SigningClient) error {
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Text:   []string{"Revoke a client that is no longer needed, or whose credential was exposed."},
-		Hidden: []base.Given{{Name: "name", Value: client.Name}},
+		Hidden: []base.Given{{Name: "name", Value: client.Name}, {Name: "review_from", Value: path}},
 		Action: SigningPath + "/revoke", Button: "Revoke client", Danger: true}.Page(base.NewForm("revoke", nil)))
 }
 

@@ -42,6 +42,7 @@ func existingDestination(a *base.App, c *cobra.Command, args []string, q outboun
 	}
 	if outbound.KindOf(has.Address) == outbound.S3 {
 		e.Note = base.SecretsNotCompared
+		e.Input = a.Skipping("Access key ID", "Secret access key")
 	}
 	return e, nil
 }

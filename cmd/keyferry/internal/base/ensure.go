@@ -33,6 +33,19 @@ type Existing struct {
 	Differences []string // from the object that the command would create
 	Arriving    bool     // it is on its way to this node, so later commands may not find it yet
 	Note        string   // a sentence, such as on what was not compared
+
+	// Input reads the secrets that creating the object would read. Later commands of a script then get the same lines as in its first run.
+	Input func()
+}
+
+// Skipping returns an Existing.Input that reads secrets, and drops them. A script that knows the object to exist need not supply them.
+func (a *App) Skipping(prompts ...string) func() {
+	return func() {
+		read, _ := a.Secrets(prompts...)
+		for _, secret := range read {
+			clear(secret)
+		}
+	}
 }
 
 // Differs records a difference.
@@ -129,6 +142,9 @@ func (a *App) Ensure(c *cobra.Command, find func() (*Existing, error), create fu
 		case err != nil:
 			return errors.Join(refusal, err)
 		case found != nil && !(found.Arriving && patient):
+			if found.Input != nil && !a.IsTerminal() {
+				found.Input()
+			}
 			return a.reportExisting(found)
 		case found != nil: // wait until it is here
 		case refusal == nil, mayPass(refusal) && patient:

@@ -41,6 +41,7 @@ next CRL. "keyferry keys crl show" has the serial numbers. The reasons are:
 
 			if dryRun {
 				r, err := api.PreviewRevocation.Call(c.Context(), a.Client(), q)
+				defer a.Note(base.Consequences(c.Context(), a, api.RevokeCertificate, q))
 				return a.Show(r, err, func(row func(...any)) {
 					reviewRows(r, row)
 					row("Result", "nothing was revoked")

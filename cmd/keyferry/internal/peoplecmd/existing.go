@@ -59,6 +59,7 @@ func existingToken(a *base.App, c *cobra.Command, name, account string, roles []
 
 	t := list[i]
 	e := &base.Existing{What: "the API token " + t.ID, Value: t, Note: "Its secret cannot be shown or saved again."}
+	e.Input = a.Skipping("Password of " + account)
 	base.CompareDays(e, c, t.Created, t.Expires)
 	if t.Expired {
 		e.Differs("it has expired")

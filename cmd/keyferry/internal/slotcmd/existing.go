@@ -38,6 +38,16 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 		n.Mode = cmp.Or(n.Mode, p.Mode)
 	}
 
+	switch {
+	case n.Serial != "":
+		e.Input = func() {
+			code, _ := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
+			clear(code)
+		}
+	case n.Mode == fsm.Manual:
+		e.Input = a.Skipping("Authentication code of slot " + n.Label)
+	}
+
 	base.CompareGiven(e, "--mode", slots.ModeName(slots.ModeOf(v.Mode, v.CodeFacts)), slots.ModeName(n.Mode))
 	base.CompareGiven(e, "--module", v.Module, n.Module)
 	base.CompareGiven(e, "--serial", v.Serial, n.Serial)
@@ -78,6 +88,6 @@ func existingDomain(ctx context.Context, a *base.App, slot api.SlotRef) (*base.E
 	if err != nil || v.Check == "" {
 		return nil, err
 	}
-	return &base.Existing{What: "the key domain of slot " + v.Slot, Value: v,
+	return &base.Existing{What: "the key domain of slot " + v.Slot, Value: v, Input: a.Skipping("SO PIN of the token"),
 		Note: fmt.Sprintf(`"keyferry domains show %s" shows which tokens are in it.`, v.Slot)}, nil
 }
