@@ -34,7 +34,7 @@ groups:
         labels: { severity: critical }
         annotations: { summary: "The PKCS#11 module {{ $labels.module }} is not running on {{ $labels.instance }}." }
       - alert: SlotClosed
-        expr: min without (instance) (keyferry_slot_open) == 0
+        expr: min without (instance) (keyferry_slot_open unless keyferry_slot_deactivated == 1) == 0
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "Slot {{ $labels.slot }} is closed on {{ $labels.node }}: applications there may not be able to use its keys." }

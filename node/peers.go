@@ -42,6 +42,7 @@ type Peers struct {
 	m        *Member
 	instance string // tells this process from others with the same identity
 	book     *locate.Book
+	locating sync.Mutex // guards the stored addresses of located nodes
 
 	mu        sync.Mutex
 	seen      map[string]acts.Seen
@@ -59,7 +60,11 @@ const (
 )
 
 func newPeers(m *Member) *Peers {
-	return &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
+	p := &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
+	if err := m.node.store.EachAddress(p.book.Found); err != nil {
+		m.log.Warn("the addresses of located nodes cannot be read", "error", err)
+	}
+	return p
 }
 
 // handler serves other nodes.
@@ -170,6 +175,7 @@ func (p *Peers) watch(ctx context.Context) {
 			}
 		}
 		asked.Wait()
+		p.dropLocated()
 		p.handOver()
 		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *fsm.State) bool {
 			for name, n := range s.Nodes {

@@ -43,7 +43,8 @@ func (p *Peers) follow(ctx context.Context, name, address string) error {
 
 // Locate tells this node the new address of another. It needs no majority, because it is for nodes that have all moved.
 func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address string) error {
-	if _, err := p.m.known(name); err != nil {
+	n, err := p.m.known(name)
+	if err != nil {
 		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
 	}
 	if name == p.m.Name() {
@@ -58,8 +59,33 @@ func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address strin
 		if err := p.follow(ctx, name, address); err != nil {
 			return acts.Refusing(fmt.Errorf("nothing was changed: %w", err))
 		}
+		if err := p.storeLocated(name, n.PeerAddress, address); err != nil {
+			return fmt.Errorf("the address is used until the next restart, but storing it failed: %w", err)
+		}
 		p.poll(ctx, name)
 		return nil
+	})
+}
+
+// storeLocated makes a located address outlast a restart. An address that this node has followed is not stored: that node calls again.
+func (p *Peers) storeLocated(name, recorded, address string) error {
+	p.locating.Lock()
+	defer p.locating.Unlock()
+	return p.m.node.store.PutAddress(name, recorded, address)
+}
+
+// dropLocated deletes each stored address once the cluster has recorded a new one, or its node has moved again or was removed.
+func (p *Peers) dropLocated() {
+	p.locating.Lock()
+	defer p.locating.Unlock()
+	db := p.m.node.store
+
+	// A failure is not reported: the next round tries again, and an address counts only while the cluster's record is unchanged.
+	_ = db.EachAddress(func(name, recorded, found string) {
+		n, err := p.m.known(name)
+		if err != nil || n.PeerAddress != recorded || found == recorded || p.book.Address(name, recorded) != found {
+			_ = db.DropAddress(name)
+		}
 	})
 }
 

@@ -90,3 +90,28 @@ func TestOneDirection(t *testing.T) {
 	stopAll(hidden)
 	awaitWhole(t, []*Member{one, reopened(t, two)})
 }
+
+// Both nodes have moved, and the one that was told of the other restarts before they have a majority.
+func TestLocatedAddressOutlastsRestart(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	stopAll(members...)
+	one := movedTo(t, members[0], freeAddress(t))
+	address := freeAddress(t)
+	two := movedTo(t, members[1], address)
+	if err := one.Peers.Locate(t.Context(), console, "node2", address); err != nil {
+		t.Fatal(err)
+	}
+
+	stopAll(one, two)
+	one = reopened(t, one)
+	if got, err := one.address("node2"); err != nil || got != address {
+		t.Fatalf("after a restart, node2 is looked for at %s, not %s: %v", got, address, err)
+	}
+
+	awaitRecorded(t, []*Member{one, reopened(t, two)})
+	nodetest.Eventually(t, "the stored address is deleted", func() bool {
+		stored := 0
+		return one.node.store.EachAddress(func(_, _, _ string) { stored++ }) == nil && stored == 0
+	})
+}

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -219,4 +221,90 @@ func TestSlotRemovalLeavesOutOfflineCopies(t *testing.T) {
 		err := refusal()
 		return isUnconfirmed(err, "confirm") && strings.Contains(err.Error(), "offline nodes do not count: node3")
 	})
+}
+
+// A token refuses its generated code for a while, as a locked one does. The node keeps the code, and tries it only when a person asks.
+func TestRemoveSlotWithRefusedCode(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	ctx := t.Context()
+	newSlot(t, []*Member{m}, "CA", fsm.Generated)
+	code := string(storedCode(t, m, "CA"))
+	const changed = "changed by another program"
+	c := m.node.cfg.Modules[0]
+	serial := state(t, m, "CA", fsm.Active).Serial
+	setCode := func(from, to string) {
+		t.Helper()
+		other := hsm.Start(hsm.Config{Name: "other", Path: c.Path, Env: c.Env, Command: m.node.cfg.Command})
+		defer other.Close()
+		if err := other.Token(serial).SetCode(ctx, []byte(from), []byte(to)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart := func() {
+		t.Helper()
+		m = reopen(t, m)
+		nodetest.Eventually(t, "the node has a leader", func() bool { return m.Cluster.Status().Quorum })
+	}
+
+	setCode(code, changed)
+	if err := m.Slots.TryCode(ctx, console, "CA"); !errors.Is(err, hsm.WrongCode) {
+		t.Fatal(err)
+	}
+	l, err := m.Slots.Remove(ctx, console, "CA", true)
+	if err != nil || !l.Keeps || !strings.Contains(l.WayBack(), "unlock it") {
+		t.Fatalf("%+v, %v", l, err)
+	}
+
+	setCode(changed, changed) // the right code clears the token's counter
+	restart()
+	named := slots.NewSlot{Label: "CA", Mode: fsm.Generated, Serial: serial}
+	if back := m.Slots.Return(ctx, named); back.KeepsCode || !strings.Contains(back.Note, "without choosing a token") {
+		t.Errorf("a person who names the token is not asked for its code: %+v", back)
+	}
+	if err := m.Slots.Create(ctx, console, named); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "enter the current") {
+		t.Errorf("by its serial number, without a code: %v", err)
+	}
+
+	info, err := m.node.modules[0].Fresh(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if token, err := info.Find(serial, "CA"); err != nil || token.CodeCountLow {
+		t.Errorf("the refused code was tried without an order: %+v, %v", token, err)
+	}
+
+	again := slots.NewSlot{Label: "CA", Mode: fsm.Generated}
+	reviewed, shown := local.Collect(ctx)
+	if err := m.Slots.Create(reviewed, console, again); !errors.Is(err, hsm.WrongCode) {
+		t.Fatalf("while the token still refuses the code: %v", err)
+	}
+	if list := shown.Take(); len(list) != 1 || !strings.Contains(list[0].Text, "uses up an attempt") {
+		t.Errorf("the review gets %+v", list)
+	}
+
+	setCode(changed, code)
+	restart()
+	if err := m.Slots.Create(ctx, console, again); err != nil {
+		t.Fatal(err)
+	}
+	if v := state(t, m, "CA", fsm.Active); v.Serial != serial || v.CodeRefused {
+		t.Errorf("the token has come back as %+v", v)
+	}
+
+	// The code is refused only after the removal. A person then brings the current one.
+	if _, err := m.Slots.Remove(ctx, console, "CA", true); err != nil {
+		t.Fatal(err)
+	}
+	setCode(code, changed)
+	restart()
+	if err := m.Slots.Create(ctx, console, again); !errors.Is(err, hsm.WrongCode) || !m.Slots.KeepsCode("CA", "") || m.Slots.KeepsCode("CA", serial) {
+		t.Errorf("the code is not kept as a refused one: %v", err)
+	}
+
+	named.Code = []byte(changed)
+	named.ReplaceCode = true
+	if err := m.Slots.Create(ctx, console, named); err != nil || m.Slots.KeepsCode("CA", "") {
+		t.Errorf("with its current code: %v", err)
+	}
 }

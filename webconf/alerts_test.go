@@ -93,6 +93,12 @@ func alertCases() []alertCase {
 			v.Slots[0].Mode = fsm.Manual
 			v.Slots[0].State = fsm.Down
 		}, []string{`SlotClosed node="node1",slot="Slot01"`}},
+		{"deactivated", func(v s) {
+			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "account/anna")
+			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "account/anna")
+			pagetest.CloseSeat(v, "Slot01", "node3", fsm.Manual, "")
+			pagetest.BackUp(v.State)
+		}, []string{`SlotClosed node="node3",slot="Slot01"`}},
 		{"missing", func(v s) {
 			v.Coverage[0].Nodes["node2"], v.Coverage[0].Holders = coverage.Missing, []string{"node1", "node3"}
 			v.Summary = coverage.Summarize(v.Coverage)

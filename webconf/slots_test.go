@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
@@ -212,6 +213,12 @@ func TestSlotStates(t *testing.T) {
 	healthy.State.Apps["web"] = fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
 	change(large, "node99", func(s *fsm.Seat) { s.State = fsm.Broken })
 
+	devices := pagetest.PlainSituation(2, 1, 1)
+	change(devices, "node1", func(s *fsm.Seat) { s.Family = hsm.FamilyYubiHSM })
+	automatic := devices.State.Slots["Slot01"]
+	automatic.Sync.Mode = fsm.Automatic
+	devices.State.Slots["Slot01"] = automatic
+
 	for _, c := range []struct {
 		v           *situation.Situation
 		page        base.Page
@@ -229,6 +236,8 @@ func TestSlotStates(t *testing.T) {
 			"node1 node2 node3 node5"},
 		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first",
 			"no longer log in with the current authentication code"}, nil, "node1 node2 node3"},
+		{devices, slotToken(devices, "Slot01", nil), []string{"old copy of the token on node1", "switch the slot to package files"}, nil, ""},
+		{healthy, slotToken(healthy, "Slot01", nil), nil, []string{"old copy"}, ""},
 		{mixed, slotFormPage(mixed, "Slot01", "activate", nil), nil, nil, "node2"},
 		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"no longer log in with the current authentication code"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},

@@ -119,6 +119,7 @@ var likeOthers = map[string]string{
 	"store: modules":      "as jobs: a self-test is made again",
 	"store: marks":        "the next scan stores it again; until then no deletion is followed, and a wiped token counts as emptied key by key",
 	"store: registered":   "who registers a module is told, and does it again",
+	"store: addresses":    "the person who locates a node is told, and does it again; an outdated address is deleted in the next round",
 	"store: notices":      "the node goes on with it in memory, and a restart may repeat a message (TestFullDisk in internal/status/notify)",
 	"store: hsms":         "other nodes tell it again within a minute",
 	"store: start":        "before there is a cluster: who founds or joins begins again (TestFirstStartOfADaemon)",

@@ -23,6 +23,7 @@ type rollbackWatch struct {
 
 // watchesRollback reports whether the marks on this node's token can reveal an old copy that other nodes would follow. They cannot if other
 // nodes write to the same token. A device that copies keys under its own wrapping key restores them one by one, without the mark.
+// words.UnmarkedTokens names the same tokens to people.
 func (k *Keys) watchesRollback(state *fsm.State, label string, token *hsm.Token) bool {
 	slot := state.Slots[label]
 	return len(slot.Seats) > 1 && len(coverage.SameTokens(slot)[k.h.Name()]) == 0 && token.Profile().Family == ""

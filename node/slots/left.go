@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
@@ -28,9 +29,15 @@ var removedBucket = []byte("\x00left")
 // token returns the key that identifies the record's token on this node.
 func (r *seatRecord) token() string { return r.Module + "/" + r.Serial }
 
-// usable reports whether only this node has the code of the token, and the token has not refused it.
-func (r *seatRecord) usable() bool {
-	return !r.Refused && !r.isKept() && (r.Code != nil || r.Pending != nil)
+// hasOnlyCode reports whether only this node has the code of the token. A refused code counts: a locked token refuses the right one, too.
+func (r *seatRecord) hasOnlyCode() bool {
+	return !r.isKept() && (r.Code != nil || r.Pending != nil)
+}
+
+// comesBackFor reports whether a request for a token takes this one back with the stored code. An empty serial asks for any token. A
+// person who names a token that has refused the stored code is asked for its current one instead.
+func (r *seatRecord) comesBackFor(serial string) bool {
+	return r.hasOnlyCode() && (serial == "" || (serial == r.Serial && !r.Refused))
 }
 
 // readLeft reads the records of all removed tokens, by seatRecord.token.
@@ -121,6 +128,32 @@ func (s *recordStore) forgetLeft(r seatRecord) error {
 	return nil
 }
 
+// refuseLeft records that a removed token has refused the stored code. It does nothing if the token is back in a slot by now.
+func (s *recordStore) refuseLeft(token string) error {
+	s.storing.Lock()
+	defer s.storing.Unlock()
+	s.mu.Lock()
+	r, removed := s.left[token]
+	s.mu.Unlock()
+	if !removed {
+		return nil
+	}
+
+	r.Refused = true
+	b, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	if err := writeLeft(s.h.Store, func(_, left *bbolt.Bucket) error { return left.Put([]byte(token), b) }); err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.left[token] = r
+	return nil
+}
+
 // leftIn returns the tokens that this node has removed from a slot, in a stable order.
 func (s *recordStore) leftIn(label string) (list []seatRecord) {
 	s.mu.Lock()
@@ -133,12 +166,11 @@ func (s *recordStore) leftIn(label string) (list []seatRecord) {
 	return list
 }
 
-// leftBy returns the label of the slot that a removed token has left, and reports whether the node keeps a usable code for the token.
-func (s *recordStore) leftBy(module, serial string) (label string, kept bool) {
+// leftToken returns the record of a removed token, or the zero record if there is none.
+func (s *recordStore) leftToken(module, serial string) seatRecord {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.left[(&seatRecord{Module: module, Serial: serial}).token()]
-	return r.Slot, r.usable()
+	return s.left[(&seatRecord{Module: module, Serial: serial}).token()]
 }
 
 // unreportedRemovals returns the removed tokens that the cluster has not recorded yet.
@@ -166,7 +198,7 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 		if err == nil || errors.Is(err, fsm.Behind) || errors.Is(err, fsm.NotFound) { // the cluster may never have known the seat
 			r.Told = true
 			err = nil
-			if r.usable() {
+			if r.hasOnlyCode() {
 				err = s.storeLeft(r)
 			} else {
 				err = s.forgetLeft(r)
@@ -203,7 +235,7 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 	}
 
 	for _, r := range s.leftIn(n.Label) {
-		if r.Module != mod.Name() || !r.usable() || (n.Serial != "" && n.Serial != r.Serial) {
+		if r.Module != mod.Name() || !r.comesBackFor(n.Serial) {
 			continue
 		}
 		info, err := mod.Info(ctx)
@@ -243,6 +275,26 @@ func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
 }
 
+// showRefusedCode adds to the review that taking a token back tries a code which it has refused.
+func showRefusedCode(ctx context.Context, kept seatRecord) {
+	if !kept.Refused {
+		return
+	}
+	local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "Token " + kept.Serial,
+		Text: "It has refused the stored code, which is now tried once more: a wrong code uses up an attempt, and can lock the token. " +
+			"If it was locked, unlock it first. If another program has changed the code, choose the token by its serial number instead"})
+}
+
+// refusedCodeHint explains how to try the code that a removed token has refused. It returns "" if the node stores no such code.
+func (s *Slots) refusedCodeHint(module, serial string) string {
+	r := s.leftToken(module, serial)
+	if !r.Refused || !r.hasOnlyCode() {
+		return ""
+	}
+	return fmt.Sprintf("Node %s still stores a code that the token has refused. If the token was only locked, unlock it, "+
+		"and create slot %s without choosing a token: that tries the stored code once", s.h.Name(), r.Slot)
+}
+
 // takeBack returns a removed token to its slot, with the code that the node has kept.
 func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRecord, n NewSlot) error {
 	token := mod.Token(kept.Serial)
@@ -276,7 +328,8 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	return s.begin(ctx, rec, code, func(t *seat) error { return s.toManual(ctx, t, nil, n.Code) })
 }
 
-// openKept opens a token with the kept code. After an interrupted change it tries both codes. A refused code is not tried again.
+// openKept opens a token with the kept code. After an interrupted change it tries both codes. A refused code stays stored,
+// and is tried again only when a person repeats the request.
 func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord) (code, sealed []byte, err error) {
 	for _, sealed := range [][]byte{kept.Pending, kept.Code} {
 		if sealed == nil {
@@ -285,7 +338,7 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 		if code, err = s.unsealCode(&kept, sealed); err != nil {
 			return nil, nil, err
 		}
-		if err = token.Login(ctx, code, false); err == nil {
+		if err = token.Login(ctx, code, kept.Refused); err == nil { // a module may have cached the state in which it refused
 			return code, sealed, nil
 		}
 		clear(code)
@@ -294,13 +347,15 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 		}
 	}
 
-	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the authentication code that node %s has stored: another program has changed it. "+
-		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
+	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the authentication code that node %s has stored. "+
+		"If another program has changed the code, use the token with its serial number and its current code. "+
+		"If the token is locked, unlock it and try again: the node keeps the code", kept.Slot, kept.Serial, s.h.Name())
 	refused := acts.Refusing(errs.Explain(err, "%s", text))
-	return nil, nil, errors.Join(refused, s.forgetLeft(kept))
+	return nil, nil, errors.Join(refused, s.refuseLeft(kept.token()))
 }
 
-// KeepsCode reports whether only this node knows the code of a token that was removed from a slot. An empty serial matches any.
+// KeepsCode reports whether a token that was removed from a slot comes back with a code that only this node knows. An empty serial
+// matches any token. A token that has refused its code matches only then.
 func (s *recordStore) KeepsCode(label, serial string) bool {
-	return slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return r.usable() && (serial == "" || serial == r.Serial) })
+	return slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return r.comesBackFor(serial) })
 }

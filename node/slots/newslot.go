@@ -141,6 +141,7 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 			return err
 		}
 		n.Serial, rec.Serial, rec.MinCode, rec.MaxCode = "", kept.Serial, kept.MinCode, kept.MaxCode
+		showRefusedCode(ctx, kept)
 	} else if err := s.resolveToken(ctx, mod, &rec, n); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (s *Slots) undoRefused(ctx context.Context, t *seat, cause error) error {
 	}
 
 	stays := "keeps its keys and its authentication code"
-	if rec.usable() {
+	if rec.hasOnlyCode() {
 		stays = "stays in the HSM, and the node keeps its authentication code for the next attempt"
 	}
 	return fmt.Errorf("slot %q was not created, and token %s %s: %w", rec.Slot, rec.Serial, stays, cause)

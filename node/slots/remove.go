@@ -35,6 +35,7 @@ type Leaving struct {
 	Lost   bool               `json:"code_lost"`       // only custodians could rebuild the code, and they no longer can
 	Delete string             `json:"delete"`          // how to delete the token
 
+	Refused    bool `json:"code_refused,omitempty"`       // the token has refused its generated code, and may be locked
 	Incomplete bool `json:"listing_incomplete,omitempty"` // the HSM does not list all objects, so the token may have more keys
 
 	Same    []string `json:"same_token,omitempty"`    // other nodes that see the token and continue to use it
@@ -59,6 +60,9 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 	return l, nil
 }
 
+// protocolKeepsRefused is the first protocol in which all nodes keep the refused code of a removed token.
+const protocolKeepsRefused = 7
+
 // Leavings previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
 func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	state := s.h.State()
@@ -71,7 +75,8 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 			continue
 		}
 		l := s.leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
-		l.Keeps = seat.Mode == fsm.Generated && !seat.CodeRefused
+		l.Refused = seat.Mode == fsm.Generated && seat.CodeRefused
+		l.Keeps = seat.Mode == fsm.Generated && (!l.Refused || state.Protocol() >= protocolKeepsRefused)
 		list = append(list, l)
 	}
 
@@ -118,7 +123,7 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
-		Keeps: rec.usable(), Lost: rec.Mode == fsm.Shared || rec.Next > 0}
+		Keeps: rec.hasOnlyCode(), Refused: rec.Refused && rec.hasOnlyCode(), Lost: rec.Mode == fsm.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
 	}
@@ -184,8 +189,8 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 // Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost. They are for the audit
 // log, for approvers and for the refusal of a script. People read the review instead.
 func (l Leaving) Losses() (list []string) {
-	if l.Mode == fsm.Generated && !l.Keeps && len(l.Alone) > 0 {
-		list = append(list, "The node forgets the stored code, which the token has refused. "+
+	if l.Refused && !l.Keeps && len(l.Alone) > 0 {
+		list = append(list, "Unless "+l.Node+" is upgraded, it forgets the stored code, which the token has refused. "+
 			"If the token was only locked, nobody can use it after that: try the stored code again first")
 	}
 	if len(l.Apps) > 0 {
@@ -260,6 +265,9 @@ func Unconfirmed(removals ...Leaving) error {
 func (l Leaving) WayBack() string {
 	text := "Anyone who knows its authentication code can use it in a slot again."
 	switch {
+	case l.Keeps && l.Refused:
+		text = fmt.Sprintf("%s still stores the code that the token has refused: "+
+			"if the token was only locked, unlock it and create slot %s again.", l.Node, l.Slot)
 	case l.Keeps:
 		text = fmt.Sprintf("%s still stores its authentication code: to use the token again, create slot %s again.", l.Node, l.Slot)
 	case l.Lost:

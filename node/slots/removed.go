@@ -114,8 +114,8 @@ func (s *Slots) Removed(label string) []Removed {
 		}
 
 		for _, t := range slot.Former.Tokens {
-			by, kept := s.leftBy(t.Module, t.Serial)
-			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
+			left := s.leftToken(t.Module, t.Serial)
+			r.Tokens = append(r.Tokens, RemovedToken{t, left.hasOnlyCode() && left.Slot == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
 		}
 
 		r.Keys = len(alone)
@@ -244,6 +244,9 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	r := returnOf(s.h.State(), s.h.Name(), n, back)
 	if why := s.unopenable(n); why != "" {
 		r.Note = "The " + why + "."
+	}
+	if hint := s.refusedCodeHint(n.Module, n.Serial); hint != "" && !back {
+		r.Note = strings.TrimSpace(r.Note + " " + hint + ".")
 	}
 	return r
 }

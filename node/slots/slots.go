@@ -359,9 +359,12 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		rec.MaxCode = t.MaxCode
 
 		if len(n.Code) == 0 {
-			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
+			if hint := s.refusedCodeHint(mod.Name(), t.Serial); hint != "" {
+				return acts.Refuse("enter the current authentication code of token %s. %s", t.Serial, hint)
+			}
+			if left := s.leftToken(mod.Name(), t.Serial); left.hasOnlyCode() {
 				return acts.Refuse("only node %s knows the authentication code of token %s, from the removed slot %q: "+
-					"create the slot with that label", s.h.Name(), t.Serial, label)
+					"create the slot with that label", s.h.Name(), t.Serial, left.Slot)
 			}
 			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
 				return acts.Refuse("the %s", why)

@@ -28,7 +28,7 @@ func ProposedMode(slot fsm.Slot, node string, taken bool) string {
 func (s *Slots) formerModule(n NewSlot) string {
 	v, _ := s.h.State().Slots[n.Label].Vacancy(s.h.Name())
 	for _, r := range s.leftIn(n.Label) {
-		if r.usable() && (n.Serial == "" || n.Serial == r.Serial) {
+		if r.hasOnlyCode() && (n.Serial == "" || n.Serial == r.Serial) {
 			v.Module = r.Module
 		}
 	}

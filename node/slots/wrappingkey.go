@@ -192,8 +192,17 @@ func (s *opener) proveWrappingKey(ctx context.Context, rec seatRecord, token *hs
 		return k.ID, "", nil
 	}
 
+	return "", whyNotProved(*e), nil
+}
+
+// whyNotProved explains why a token has failed the test of the slot's wrapping key.
+func whyNotProved(e hsm.Error) string {
 	e.Object = ""
-	return "", acts.Line(e.Error()), nil
+	if e.Code == hsm.Occupied { // the usual advice is to replace one of two keys, but nobody has chosen the test key
+		e.Advice = "The test key needs that number. For another test key, end the use of the wrapping key (--none), and choose it again on this node. " +
+			"Earlier backups then no longer count"
+	}
+	return acts.Line(e.Error())
 }
 
 // needsNoTransport reports whether a token receives packages without a transport key, which it may be unable to create.

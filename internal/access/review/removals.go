@@ -79,8 +79,8 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 	case isShared:
 		c.add(Final, subject, shared+", so the keys on it are lost for good. To keep the token usable, let the slot leave shared mode first.")
 	case seat.Mode == fsm.Generated && seat.CodeRefused && hasLastCopies && !withNode:
-		c.add(Final, subject, "The node forgets the stored code, which the token has refused. "+
-			"If the token was only locked, nobody can use it after that: try the stored code again first.")
+		c.add(Next, subject, "The node keeps the stored code, which the token has refused. "+
+			"If the token was only locked, unlock it and create the slot again: that tries the code once.")
 	}
 
 	if hasLastCopies && !withNode {

@@ -33,7 +33,7 @@ func TestRemovingAToken(t *testing.T) {
 	}{
 		"shared":           {withMode(healthy(2), fsm.Shared), nil, Final, token, "lost for good"},
 		"not shared":       {healthy(2), nil, Final, token, ""},
-		"refused code":     {withSeat(alone, "node1", func(s *fsm.Seat) { s.CodeRefused = true }), nil, Final, token, "forgets the stored code"},
+		"refused code":     {withSeat(alone, "node1", func(s *fsm.Seat) { s.CodeRefused = true }), nil, Next, token, "keeps the stored code"},
 		"other copies":     {healthy(2), nil, Keys, last, ""},
 		"in a backup":      {alone, nil, Keys, last, "The key key-0001 can be restored"},
 		"in no backup":     {withoutBackups(alone), nil, Keys, last, "The key key-0001 cannot be restored"},

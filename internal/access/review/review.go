@@ -187,7 +187,7 @@ func (c *comparison) listLater() {
 // listLocal lists the consequences that only the acting node knows.
 func (c *comparison) listLocal() {
 	for _, k := range c.local {
-		c.add(Kind(k.Kind), k.Subject, "%s.", strings.TrimSuffix(k.Text, "."))
+		c.add(Kind(k.Kind), k.Subject, "%s.", strings.TrimRight(k.Text, "."))
 		if k.Field != "" && !k.Confirmed && !slices.Contains(c.review.Confirm, k.Field) {
 			c.review.Confirm = append(c.review.Confirm, k.Field)
 		}

@@ -42,6 +42,7 @@ var readsText = map[string]string{
 	"hsm.Unsupported":                     "a format",
 	"internal/console/keylist.ParseQuery": "a query",
 	"internal/keys/reconcile.Removed":     "JSON",
+	"internal/keys/reconcile.LostIssuers": "JSON",
 	"node/issuing.checkRevoked":           "the code of a revocation",
 }
 

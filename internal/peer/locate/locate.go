@@ -19,7 +19,8 @@ const (
 	cloneCalls = 3
 )
 
-// A Book holds what this node has found out about the addresses of the others. It is not stored, because the cluster soon records them.
+// A Book holds what this node has found out about the addresses of the others. It is in memory: the node stores only those that a
+// person has given it.
 type Book struct {
 	quiet time.Duration // a process that has not called for so long counts as gone
 

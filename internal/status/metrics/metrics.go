@@ -41,11 +41,12 @@ var (
 		"Problems that keyferry status lists. bad: something fails now, or a key may be lost; warn: something will fail.", "severity")
 	gaugeProblem = gauge("problem",
 		"Problems that keyferry status lists by kind, and by the node that they concern, if any. Left out if there are none.", "kind", "node", "severity")
-	gaugeQuorum   = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
-	gaugeLeader   = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
-	gaugeOnline   = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
-	gaugeSlotOpen = gauge("slot_open", "1 if the slot is active on the node, so that its keys can be listed, sent and received there.", "slot", "node")
-	gaugeOverdue  = gauge("overdue_seconds", "How long a node has been unable to determine or report something: "+
+	gaugeQuorum      = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
+	gaugeLeader      = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
+	gaugeOnline      = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
+	gaugeSlotOpen    = gauge("slot_open", "1 if the slot is active on the node, so that its keys can be listed, sent and received there.", "slot", "node")
+	gaugeDeactivated = gauge("slot_deactivated", "1 if the slot is closed on the node because a person has deactivated it.", "slot", "node")
+	gaugeOverdue     = gauge("overdue_seconds", "How long a node has been unable to determine or report something: "+
 		"the keys or state of a slot, audit entries, receipts, or the restart of an application. Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted", "Keys of the slot on the node beyond the limit of a slot. Left out if there are none.", "slot", "node")
 	gaugeReady    = gauge("slot_keys",
@@ -181,18 +182,23 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 	for label, slot := range v.State.Slots {
 		for name, seat := range slot.Seats {
 			if name != v.Node { // its local state is newer
-				put(gaugeSlotOpen, boolValue(seat.State == fsm.Active), label, name)
+				measureToken(label, name, seat.State, seat.CodeFacts, put)
 			}
 		}
 	}
 
 	for _, slot := range v.Slots {
-		put(gaugeSlotOpen, boolValue(slot.State == fsm.Active), slot.Label, v.Node)
+		measureToken(slot.Label, v.Node, slot.State, slot.CodeFacts, put)
 	}
 
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)
 	}
+}
+
+func measureToken(slot, node string, state fsm.SeatState, facts fsm.CodeFacts, put Sink) {
+	put(gaugeSlotOpen, boolValue(state == fsm.Active), slot, node)
+	put(gaugeDeactivated, boolValue(state == fsm.Down && facts.ClosedBy != ""), slot, node)
 }
 
 func measureProblems(list []situation.Problem, put Sink) {

@@ -49,7 +49,8 @@ func nodeActs(t *testing.T) (names []string) {
 	objects, _ := filepath.Glob("../../p11client/objects/*.go") // the pattern is valid
 	domains, _ := filepath.Glob("../../keys/domains/*.go")
 	parts = append(append(append(parts, objects...), domains...), "../../cards/cards.go")
-	texts := map[string]string{"ActSignCRL": fsm.ActSignCRL, "ActImportCRL": fsm.ActImportCRL} // constants
+	texts := map[string]string{"ActSignCRL": fsm.ActSignCRL, "ActImportCRL": fsm.ActImportCRL, // constants
+		"ActLeave": fsm.ActLeave, "ActRejoin": fsm.ActRejoin}
 	var given []ast.Expr
 	look := func(n ast.Node) bool {
 		switch n := n.(type) {

@@ -166,6 +166,8 @@ func chooseCards(c *base.Call) error {
 	if err := c.Member.Backups.Protect(ctx, c.Actor, need, f.Values["card"]); err != nil {
 		return c.ShowAgain(f, "need", err, showCards)
 	}
+
+	c.Situation = nil // the cards have changed
 	v := situation.NewBackups(c.Look()).Cards
 	return c.Done(base.ChangeCodePath, fmt.Sprintf("New backups need the cards of %d of %d people.", v.Need, v.People()))
 }

@@ -63,6 +63,14 @@ func (v slotData) TokenPath(node string) string { return v.s.PageOn(node, paths.
 // Seat returns the cluster's record of a node's token.
 func (v slotData) Seat(node string) fsm.Seat { return v.Slot.Seats[node] }
 
+// OldCopyWarning returns what to do before a node's token is restored from an old copy, or "" if that needs no care.
+func (v slotData) OldCopyWarning(node string) string {
+	if !slices.Contains(words.UnmarkedTokens(v.Slot), node) {
+		return ""
+	}
+	return words.OldCopyWarning(node)
+}
+
 // Protection describes the protection of the codes that a node stores.
 func (v slotData) Protection(node string) string {
 	return base.ProtectorWord(v.s.State.Nodes[node].Protector)

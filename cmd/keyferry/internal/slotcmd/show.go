@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/clientcmd"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -62,6 +63,10 @@ func slotShow(a *base.App) *cobra.Command {
 				row("Key domain", base.YesNo(v.Domain.ID != ""))
 				row()
 				tokenRows(v.Slot, s.Nodes, row)
+				if warning := words.OldCopyWarning(words.UnmarkedTokens(v.Slot)...); warning != "" {
+					row()
+					base.PrintParagraph("", warning, row)
+				}
 			})
 		},
 	}
