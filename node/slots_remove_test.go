@@ -279,7 +279,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	if err := m.Slots.Create(reviewed, console, again); !errors.Is(err, hsm.WrongCode) {
 		t.Fatalf("while the token still refuses the code: %v", err)
 	}
-	if list := shown.Take(); len(list) != 1 || !strings.Contains(list[0].Text, "uses up an attempt") {
+	if list, _ := shown.Take(); len(list) != 1 || !strings.Contains(list[0].Text, "uses up an attempt") {
 		t.Errorf("the review gets %+v", list)
 	}
 

@@ -59,7 +59,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	if !strings.Contains(form.body, `value="manual" checked`) {
 		t.Error("the form does not propose the mode that the slot had")
 	}
-	b.post("/new-slot", "label", "CA", "mode", "generated").wants(t, http.StatusUnprocessableEntity, "Slot CA was in manual mode before the restore")
+	b.send("/new-slot", "label", "CA", "mode", "generated").wants(t, http.StatusConflict, "Slot CA was in manual mode before the restore")
 
 	b.get("/signing-clients").wants(t, http.StatusOK, "Suspended by the restore of the cluster", "Resume build")
 	asked := b.post("/signing-clients/resume", "name", "build")

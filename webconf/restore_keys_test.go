@@ -192,8 +192,9 @@ func TestRestoreKeysPage(t *testing.T) {
 	}
 
 	b.post(path).wants(t, http.StatusUnprocessableEntity, "Select at least one key.")
-	b.post(path, "key", prints[0], "key", prints[1]).wants(t, http.StatusUnprocessableEntity, "destroyed on every node")
-	b.follow(b.post(path, "key", prints[0], "key", prints[1], "destroyed", "yes"))
+	asked := b.send(path, "key", prints[0], "key", prints[1])
+	asked.wants(t, http.StatusConflict, "destroyed on every node")
+	b.follow(b.confirmReview(asked))
 	eventually(t, "both keys are back", func() bool { return len(a.State().Keys["CA"]["node1"].Keys) == 2 })
 	for id := range a.State().Packages {
 		b.get(paths.Package(id)).wants(t, http.StatusOK, "Import preview", "Already there")

@@ -395,9 +395,12 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 	node2.tools.token("--delete-object", "--type", "privkey", "--id", "06")
 	node1.until("/sync/waiting", "0.deletions.0", ".+")
 	node1.ok("one deletion", "GET /sync/waiting", "")
+
+	// This comes first, because a node cannot tell a deletion either while it destroys a key itself.
+	node1.tools.token("--delete-object", "--type", "privkey", "--id", "05")
+	node1.until("/sync/waiting", "0.deletions.1", ".+")
 	node1.ok("follow", "POST /sync/follow", `{"slot":"payments","keys":["zone"],"all":false,"nodes":[]}`)
 	node1.until("/coverage?text=zone", "0", "")
-	node1.tools.token("--delete-object", "--type", "privkey", "--id", "05")
 	node1.until("/sync/waiting", "0.deletions.0.key.label", "ocsp")
 	node1.ok("keep", "POST /sync/keep", `{"slot":"payments","keys":["ocsp"],"all":false,"nodes":[]}`)
 	node1.fails("nothing waits", "POST /sync/release", `{"slot":"payments","all":true}`)

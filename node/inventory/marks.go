@@ -134,6 +134,7 @@ func (k *Keys) removing(slot string) (done func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	last.next = time.Time{} // no deletion can be followed until the next mark, so that does not wait
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

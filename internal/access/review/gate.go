@@ -64,8 +64,9 @@ func (g Gate) Guard(ctx context.Context) context.Context {
 func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor, list *local.List) error {
 	known, steps := list.Take()
 
-	// An action counts its local consequences as confirmed if its command passes, so none of the shortcuts below may skip them.
-	mustShow := slices.ContainsFunc(known, func(k local.Consequence) bool { return k.Kind != local.Next })
+	// An action counts its local consequences as confirmed if its command passes, so the shortcuts below may skip only those that the
+	// request has confirmed itself.
+	mustShow := slices.ContainsFunc(known, func(k local.Consequence) bool { return k.Kind != local.Next && !k.Confirmed })
 	if g.Further && !mustShow {
 		return nil
 	}

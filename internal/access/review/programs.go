@@ -60,7 +60,7 @@ func (c *comparison) listNewCodes(label string) {
 		return !newCode || c.Before.Slots[label].Seats[node].Mode != fsm.Manual
 	})
 	if len(changed) > 0 {
-		c.add(Next, "Slot "+label, "Gets a new authentication code on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
+		c.add(Next, "Authentication code of slot "+label, "It is replaced on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
 	}
 }
 
