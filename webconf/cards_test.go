@@ -164,7 +164,7 @@ func TestCardsByPages(t *testing.T) {
 		cards = append(cards, k)
 	}
 
-	b.post("/backups/cards", append([]string{"need", "2"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "Confirm that you know this")
+	b.send("/backups/cards", append([]string{"need", "2"}, chosen...)...).wants(t, http.StatusConflict, "The recovery code alone never again")
 	b.post("/backups/cards", append([]string{"need", "4", "known", "yes"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "4 of 3 people")
 	b.follow(b.post("/backups/cards", append([]string{"need", "2", "known", "yes"}, chosen...)...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
 	b.post("/backups/cards", append([]string{"need", "1", "known", "yes"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "cannot weaken")

@@ -43,10 +43,10 @@ func TestDeletionByPages(t *testing.T) {
 
 	const path = "/slots/Zones/sync"
 	version := versionField.FindStringSubmatch(b.get(path).body)[1]
-	policy := []string{"version", version, "sync", "automatic", "type", "EC", "type", "RSA", "deletions", "follow", "delay", "2h", "step"}
-	b.post(path, append(policy, "look")...).
-		wants(t, http.StatusOK, "If a program deletes a key on one node, the other nodes will delete it, too", "This change needs approval")
-	approved(b.post(path, append(policy, "set")...))
+	policy := []string{"version", version, "sync", "automatic", "type", "EC", "type", "RSA", "deletions", "follow", "delay", "2h", "step", "set"}
+	asked := b.send(path, policy...)
+	asked.wants(t, http.StatusConflict, "A key that a program deletes on one node will be destroyed on all", "until other people have approved it")
+	approved(b.confirmReview(asked))
 	if page := b.get(path); !strings.Contains(page.body, `value="2h"`) {
 		t.Errorf("the form does not show the delay: %s", page.text())
 	}

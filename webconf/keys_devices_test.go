@@ -181,7 +181,7 @@ func TestKeysOnTPM(t *testing.T) {
 
 	d := newOnDevice(t, 1, tpm, testCode)
 	d.alice.follow(d.alice.get("/new-key")).wants(t, http.StatusOK, "Keyferry can neither copy this key nor back it up.")
-	d.alice.post(newKeyPath, "label", "root").wants(t, http.StatusUnprocessableEntity, "could neither copy the key nor back it up")
+	d.alice.send(newKeyPath, "label", "root").wants(t, http.StatusConflict, "could neither copy the key nor back it up")
 	rootKey := d.create("label", "root")
 	issuingKey := d.create("label", "issuing", "type", "rsa-2048")
 	d.hierarchy(rootKey, issuingKey)
