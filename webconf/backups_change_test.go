@@ -49,7 +49,7 @@ func TestChangeByPages(t *testing.T) {
 	a.verdictOn(t, "root", catalog.Local)
 	must(a.Slots.Deactivate(t.Context(), root, "ca"))
 	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != fsm.Active })
-	b.get("/backups/code?replace").wants(t, http.StatusOK, "key domain of slot one", "key domain of slot two", "Activate slot ca")
+	b.send("/backups/code", "replace", "yes").wants(t, http.StatusConflict, "key domain of slot one", "key domain of slot two", "Activate slot ca")
 
 	shown, err := a.Domains.NewSpare(t.Context(), root, "spared")
 	must(err)

@@ -79,7 +79,8 @@ func TestBackupOffers(t *testing.T) {
 	}
 
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "In no backup", "no recovery code yet")
-	alice.get(paths.Destroy("ca", first.Fingerprint)).wants(t, http.StatusOK, "This cannot be undone", "cannot be restored from a stored backup or from escrow")
+	alice.send(paths.Destroy("ca", first.Fingerprint), "name", "root").
+		wants(t, http.StatusConflict, "lost for good", "cannot be restored from a stored backup or from escrow")
 	uma.get("/slots/ca/deactivate").wants(t, http.StatusOK, "There is no current backup of the key root.", "created or entered the recovery code")
 	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "recovery code")
 	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
