@@ -270,7 +270,8 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
 		t.Errorf("the API answers %+v", changed)
 	}
-	b.get(path+"/revoke").wants(t, http.StatusOK, "This cannot be undone")
+	b.get(path+"/revoke").wants(t, http.StatusOK, "Revoke client")
+	b.send("/signing-clients/revoke", "name", "revoke").wants(t, http.StatusConflict, "Its credential ends")
 	b.post("/signing-clients/revoke", "name", "revoke").wants(t, http.StatusSeeOther)
 }
 
@@ -292,7 +293,7 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 
 	first := codeOn(b.post("/signing-clients", append(form, "rights", "sign", "rights", "rename")...))
 	b.get(path).wants(t, http.StatusOK, "Waiting for enrollment", "sign and rename keys")
-	b.get(path+"/code").wants(t, http.StatusOK, "An earlier code stops working.")
+	b.send(path+"/code").wants(t, http.StatusConflict, "An earlier enrollment code stops working.")
 	code := codeOn(b.post(path + "/code"))
 	machine := p11clienttest.NewClient(t)
 	conn, err := p11client.Dial(t.Context(), code.Node(), machine.Certificate)
