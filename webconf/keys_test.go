@@ -83,7 +83,7 @@ func TestKeyList(t *testing.T) {
 		{text(fingerprint), "", 1, 1, 1, "key-011"},
 		{text(strings.ReplaceAll(fingerprint, ":", " ")), "", 1, 1, 1, "key-011"},
 		{text("serial=0A1B16"), "", 1, 1, 1, "key-022"}, {text("subject=O = Example, CN = Server 122"), "", 1, 1, 1, "key-122"},
-		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE?pin-value=1234"), "", 1, 1, 1, "key-003"},
+		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE%02?pin-value=1234"), "", 1, 1, 1, "key-003"},
 		{text("pkcs11:object=key-003;id=%01"), "", 1, 0, 0, ""}, {text("nothing"), "", 1, 0, 0, ""}, {text(",,"), "", 1, 0, 0, ""},
 	} {
 		got := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable[keypages.KeyRow])

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -39,7 +38,7 @@ func TestNewRecoveryCodeIsReviewedOnce(t *testing.T) {
 	a.slot(t, "ca", fsm.Generated)
 	_, err = a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"})
 	succeeds(t, err)
-	a.verdictOn(t, "root", catalog.Local)
+	a.sees(t, 1)
 	before := a.State().Backup.Code.Digest()
 
 	asked := b.send("/backups/code", "replace", "yes")

@@ -164,7 +164,7 @@ func TestReviewOfPrograms(t *testing.T) {
 		asked := b.send(to, fields...)
 		asked.wants(t, http.StatusConflict, "Application nginx")
 		b.follow(b.confirmReview(asked, "cancel", "yes")).wants(t, http.StatusOK, "node2", "web")
-		b.confirmReview(asked).wants(t, http.StatusConflict, "has expired")
+		b.confirmReview(asked).wants(t, http.StatusConflict, "or cancelled")
 	}
 
 	tls := slices.Collect(maps.Keys(a.State().Keys["web"]["node1"].Keys))[0]

@@ -390,6 +390,7 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 	for _, n := range []*scenarioNode{node1, node2} {
 		n.until("/slots/payments/sync", "deletions_after", "3600")
 		n.untilKey("ocsp", "node2", "present")
+		n.roundTrip(n.prepare("wait", "GET /slots/payments/unsaved", "")) // this lists the token now
 	}
 
 	node2.tools.token("--delete-object", "--type", "privkey", "--id", "06")
