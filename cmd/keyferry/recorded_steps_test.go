@@ -21,6 +21,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 )
@@ -386,11 +387,15 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 
 	// A node tells a deletion from a damaged token only for keys that it has listed since this policy, outside of an import.
 	node2.until("/sync/packages", "0.state", "imported")
+	earlier := map[*scenarioNode]string{node1: node1.mark(), node2: node2.mark()}
 	node1.ok("follow deletions", policy, `{"deletions_after":3600}`)
 	for _, n := range []*scenarioNode{node1, node2} {
 		n.until("/slots/payments/sync", "deletions_after", "3600")
 		n.untilKey("ocsp", "node2", "present")
-		n.roundTrip(n.prepare("wait", "GET /slots/payments/unsaved", "")) // this lists the token now
+		if !await.Within(2*time.Minute, func() bool { return n.mark() != earlier[n] }) {
+			n.t.Fatal("the token has got no new mark")
+		}
+		n.roundTrip(n.prepare("wait", "GET /slots/payments/unsaved", "")) // this waits for the scan that has written it
 	}
 
 	node2.tools.token("--delete-object", "--type", "privkey", "--id", "06")
@@ -406,6 +411,11 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 	node1.ok("keep", "POST /sync/keep", `{"slot":"payments","keys":["ocsp"],"all":false,"nodes":[]}`)
 	node1.fails("nothing waits", "POST /sync/release", `{"slot":"payments","all":true}`)
 	node1.ok("by hand again", policy, `{"mode":"manual","deletions_after":0}`)
+}
+
+// mark returns the label of Keyferry's own key on the node's token, if that shows that the node has listed the token to follow deletions.
+func (n *scenarioNode) mark() string {
+	return regexp.MustCompile(`(?m)label: .*/node\d [0-9a-f]{16}$`).FindString(n.tools.token("--list-objects", "--type", "privkey"))
 }
 
 func (s *scenario) applicationSteps(n *scenarioNode) {
