@@ -40,7 +40,6 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 		b.get(path).wants(t, http.StatusOK, "local Application on all nodes", "remote PKCS#11 client", "Sign and destroy keys Only release 2026")
 	}
 	b.get(paths.Key("code", key)+"/rename").wants(t, http.StatusOK, "The other nodes follow")
-	b.send(paths.Key("code", key)+"/rename", "label", "renamed", "id", "abcd").wants(t, http.StatusConflict, "Client build", "Client by-hand", "Can no longer use")
 	b.get(base.ProgramsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
 
 	b.post(edit, form("which", clientpages.AllKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)

@@ -171,6 +171,17 @@ func newScenario(t *testing.T, commits []string) *scenario {
 // has reports whether the program has the routes that a commit added.
 func (s *scenario) has(commit string) bool { return slices.Contains(s.commits, commit) }
 
+// corrected has the recorded facts that were wrong results, by step.
+var corrected = map[string][]string{
+	// The scenario's CA is new, so it cannot have signed CRLs elsewhere.
+	"GET /slots/:label/key/:fingerprint/crl/preview: first list": {"$.warnings[] string"},
+	"POST /slots/:label/key/:fingerprint/crl/sign: first list":   {"$.warnings[] string"},
+	"POST /slots/:label/key/:fingerprint/crl/sign: for previews": {"$.warnings[] string"},
+
+	// Keyferry has signed this CRL itself.
+	"POST /slots/:label/key/:fingerprint/crl/import: own list": {"$.crl.current.imported = true"},
+}
+
 // check compares the facts of a step with the recording. Nodes learn of changes a moment later, so a read
 // is repeated until its facts hold. observe also returns the answer, for the error message.
 func (s *scenario) check(step string, read bool, observe func() (facts []string, answer []byte)) {
@@ -180,6 +191,7 @@ func (s *scenario) check(step string, read bool, observe func() (facts []string,
 	}
 
 	want, recorded := s.want[step]
+	want = without(want, corrected[step])
 	var answer []byte
 	holds := await.Within(s.patience, func() bool {
 		s.got[step], answer = observe()

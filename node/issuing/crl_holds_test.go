@@ -86,7 +86,8 @@ func TestAutomaticRenewalWaitsForADelta(t *testing.T) {
 	delta := oldList{number: 8, more: []pkix.Extension{{Id: []int{2, 5, 29, 27}, Value: []byte{2, 1, 7}}}}.der(t)
 	for waits, file := range map[bool][]byte{true: base, false: slices.Concat(base, delta)} {
 		s := stateWithCA(t, fsm.Protocol)
-		if said := importInto(t, s, Importing{File: file}); s.CRLs["key"].Current.Scoped != waits {
+		said := importInto(t, s, Importing{File: file})
+		if s.CRLs["key"].Current.Scoped != waits {
 			t.Errorf("it should wait: %t; the import says %s", waits, said)
 		}
 	}
