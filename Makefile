@@ -236,6 +236,11 @@ explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on rea
 	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
+guides: deps-demo $(if $(PROGRAM),,build) ## Checks: follow the guides on real daemons, and compare the output that they show; UPDATE=1 writes it; GUIDE names some; PROGRAM is another keyferry
+	@.ci/install iproute2 jq curl
+	KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_GUIDES='$(GUIDE)' \
+		$(GO) test -vet=off -run '^TestGuides$$' -count=1 -v -parallel $(PARALLEL) -timeout 1h ./internal/dev/guiderun $(if $(UPDATE),-update)
+
 search: ## Long-runs: search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test-all; in 20 minutes
 	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./internal/cluster/fsm
 

@@ -16,10 +16,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        run: [explorer, race, stress, soak, search, crash, fuzz, devices, suites, install, release, upgrades]
+        run: [explorer, race, stress, soak, search, crash, fuzz, devices, suites, guides, install, release, upgrades]
     container:
       image: golang:1.26-bookworm
-      # devices, install and release create namespaces, and install also control groups.
+      # devices, guides, install and release create namespaces, and install also control groups.
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6

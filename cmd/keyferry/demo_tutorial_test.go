@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/guiderun"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
@@ -61,7 +60,7 @@ func TestTutorial(t *testing.T) {
 				t.Fatal("the second start has created another recovery code")
 			}
 		default:
-			term.follow(t, s, d.RecoveryCode+"\n")
+			followStep(t, term, s, d.RecoveryCode+"\n")
 		}
 	}
 
@@ -75,7 +74,7 @@ func TestTutorial(t *testing.T) {
 	if example < 0 {
 		t.Fatal("README.md has no example with a result")
 	}
-	term.follow(t, readme[example], "")
+	followStep(t, term, readme[example], "")
 	if _, err := d.keyferry(2, "", "status"); err == nil {
 		t.Error("the README's example has not killed node3")
 	}
@@ -84,103 +83,44 @@ func TestTutorial(t *testing.T) {
 // A printedStep is a code block of a page, and the block with its result if one follows.
 type printedStep struct{ commands, result string }
 
-var codeBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
-
-func printedSteps(t *testing.T, page string) []printedStep {
+func printedSteps(t *testing.T, path string) []printedStep {
 	t.Helper()
-	text, err := os.ReadFile(page)
+	page, err := guiderun.ReadPage(path)
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, b := range page.Others {
+		t.Fatalf("%s:%d: this block is neither commands (sh) nor their result (text)", path, b.Line)
 	}
 
 	var steps []printedStep
-	for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-		switch last := len(steps) - 1; {
-		case block[1] == "sh":
-			steps = append(steps, printedStep{commands: block[2]})
-		case block[1] == "text" && last >= 0 && steps[last].result == "":
-			steps[last].result = block[2]
-		default:
-			t.Fatalf("%s: this block is neither commands (sh) nor their result (text):\n%s", page, block[0])
-		}
+	for _, l := range page.Listings {
+		steps = append(steps, printedStep{l.Text, l.Shown()})
 	}
-
 	return steps
 }
 
-// shows reports whether out has the lines of the result, in their order. Spacing does not count, and "…" matches any text in a line.
-func (s printedStep) shows(out string) bool {
-	squeeze := func(line string) string { return strings.Join(strings.Fields(line), " ") }
-	lines := strings.Split(out, "\n")
-	for want := range strings.Lines(s.result) {
-		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(squeeze(want)), "…", ".*") + "$")
-		at := slices.IndexFunc(lines, func(line string) bool { return pattern.MatchString(squeeze(line)) })
-		if at < 0 {
-			return false
-		}
-		lines = lines[at+1:]
-	}
-	return true
-}
-
-// A terminal is one shell, which keeps its variables from step to step.
-type terminal struct {
-	files    string
-	keyboard io.Writer
-	statuses *bufio.Scanner
-}
-
-func openTerminal(t *testing.T, dir string) *terminal {
+func openTerminal(t *testing.T, dir string) *guiderun.Terminal {
 	t.Helper()
-	shell := exec.CommandContext(t.Context(), hsmtest.Tool(t, "bash"))
+	shell := exec.Command(hsmtest.Tool(t, "bash"))
 	shell.Dir = dir
-	in, err := shell.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	out, err := shell.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := shell.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { shell.Wait() })
-	return &terminal{files: t.TempDir(), keyboard: in, statuses: bufio.NewScanner(out)}
-}
-
-// run runs commands that may read typed. It returns their output, and whether all succeeded.
-func (term *terminal) run(t *testing.T, commands, typed string) (string, bool) {
-	t.Helper()
-	for name, text := range map[string]string{"commands": "trap 'failed=1' ERR\n" + commands, "in": typed} {
-		if err := os.WriteFile(filepath.Join(term.files, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	fmt.Fprintf(term.keyboard, "failed=0; . '%[1]s/commands' <'%[1]s/in' >'%[1]s/out' 2>&1; echo $failed\n", term.files)
-	answered := term.statuses.Scan()
-	out, err := os.ReadFile(filepath.Join(term.files, "out"))
-	if !answered || err != nil {
-		t.Fatalf("the shell has ended (%v):\n%s\n%s", err, commands, out)
-	}
-	return string(out), term.statuses.Text() == "0"
+	return guiderun.OpenTerminal(t, shell)
 }
 
 // onlyLooks matches a step that changes nothing.
 var onlyLooks = regexp.MustCompile(`^(keyferry (status|keys list)|curl ).*\n$`)
 
-// follow requires that a step succeeds, unless its result is an error of curl, and that it prints its result. A step that only looks is
+// followStep requires that a step succeeds, unless its result is an error of curl, and that it prints its result. A step that only looks is
 // repeated, because a reader gets to it later than the test.
-func (term *terminal) follow(t *testing.T, s printedStep, typed string) {
+func followStep(t *testing.T, term *guiderun.Terminal, s printedStep, typed string) {
 	t.Helper()
-	var out string
-	try := func() (ok bool) {
-		out, ok = term.run(t, s.commands, typed)
-		return ok != strings.HasPrefix(s.result, "curl: ") && s.shows(out)
+	var r guiderun.Result
+	try := func() bool {
+		r = term.Script(s.commands, typed)
+		return r.Failed == strings.HasPrefix(s.result, "curl: ") && guiderun.Shows(s.result, r.Output)
 	}
 	if !try() && !(onlyLooks.MatchString(s.commands) && await.Within(time.Minute, try)) {
-		t.Fatalf("these commands:\n%s\nshould succeed and print:\n%s\nThey print:\n%s", s.commands, s.result, out)
+		t.Fatalf("these commands:\n%s\nshould succeed and print:\n%s\nThey print:\n%s", s.commands, s.result, r.Output)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/dev/guiderun"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -29,7 +30,7 @@ type workedDesign struct {
 	root, node1   *loneNode
 	recoveryCodes map[*loneNode]string
 	stick, nas    string
-	term          *terminal
+	term          *guiderun.Terminal
 }
 
 // TestTwoTierPKI follows the worked design, and cuts the root's power between its ceremonies.
@@ -133,9 +134,9 @@ func (w *workedDesign) follow(s printedStep, file string) {
 		typed = w.recoveryCodes[n]
 	}
 
-	w.term.follow(w.t, printedStep{commands: fmt.Sprintf(". demo/env; export KEYFERRY_SOCKET='%s'\n", n.socket)}, "")
+	followStep(w.t, w.term, printedStep{commands: fmt.Sprintf(". demo/env; export KEYFERRY_SOCKET='%s'\n", n.socket)}, "")
 	names := strings.NewReplacer("/media/stick", w.stick, "/mnt/nas/keyferry", w.nas, "root-backup.tar", file)
-	w.term.follow(w.t, printedStep{names.Replace(commands), names.Replace(s.result)}, typed)
+	followStep(w.t, w.term, printedStep{names.Replace(commands), names.Replace(s.result)}, typed)
 }
 
 func (w *workedDesign) switchRootOn() {

@@ -1,0 +1,30 @@
+package guiderun
+
+func init() {
+	scenarios["backups"] = Scenario{Start: smallPKI, Steps: []Step{
+		{Block: "backup code"},
+		{Block: "keyferry reload", Also: []string{"node2", "node3"}, Before: func(w *World) {
+			w.Means("ssh-ed25519 AAAA…", serveSFTP(w, w.On("nas")))
+			for _, name := range threeNodes {
+				m := w.On(name)
+				m.Write("/etc/keyferry/keyferry.toml", w.Block("allowed_addresses")+m.Must("cat /etc/keyferry/keyferry.toml"))
+			}
+		}},
+		{Block: "create vault", After: func(w *World) {
+			w.On("nas").Write("/home/backup/.ssh/authorized_keys", w.Seen(`ssh-ed25519 AAAA\S+`))
+		}},
+		{Block: "create nas", Skip: "the machines have neither an NFS share nor an S3 store"},
+		{Block: "backup test", Until: "node3"},
+		{Block: "backup create --node all"},
+		{Block: "backup show", Until: "Good"},
+		{Block: "backup verify"},
+		{Block: "backup drill --check"},
+		{Block: "backup sheet"},
+		{Block: "--kept-at"},
+		{Block: "carried add", Before: func(w *World) { w.On("node1").Must("cp /media/stick/root-backup.tar /media/second") }},
+		{Block: "backup change"},
+		{Block: "code --replace"},
+		{Block: "change finish"},
+		{Block: "backup change", Until: "destroy"},
+	}}
+}

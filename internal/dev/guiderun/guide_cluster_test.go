@@ -1,0 +1,58 @@
+package guiderun
+
+func init() {
+	others := []string{"node2", "node3"}
+
+	scenarios["set-up-a-cluster"] = Scenario{Steps: []Step{
+		{Block: "apt install", Skip: "the machines have the programs already; make test-install installs the package"},
+		{Block: "keyferry configure", Also: others},
+		{Block: "serve --check", Also: others},
+		{Block: "systemctl enable", Also: others},
+		{Block: "keyferry init"},
+		{Block: "people create admin"},
+		{Block: "change-password", Answers: []Answer{{Prompt: "Current password", Seen: temporaryPassword}}},
+		{Block: "nodes invite node2"},
+		{Block: "keyferry join", After: func(w *World) {
+			w.On("node1").Must("keyferry nodes invite node3")
+			w.On("node3").Type("keyferry join")
+			awaitNodes(w, threeNodes...)
+		}},
+		{Block: "keyferry nodes", Until: "node3"},
+		{Block: "slots create trial"},
+		{Block: "keys create trial"},
+		{Block: "keys destroy trial"},
+		{Block: "cluster leave", On: "node4", Before: func(w *World) {
+			startNode(w, "node4").Must(`keyferry init --name "Example PKI"`)
+		}},
+		{Block: "setup-code", On: "node4"},
+	}}
+
+	scenarios["lost-quorum"] = Scenario{Start: backedUpPKI, Steps: []Step{
+		{Block: "cluster recover", Until: "never be back", Before: func(w *World) {
+			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
+				keyferry keys crl enable IssuingCA issuing-2026
+				keyferry keys crl sign IssuingCA issuing-2026
+				keyferry keys crl download IssuingCA issuing-2026 --file issuing.crl`)
+			w.On("node2").PowerOff()
+			w.On("node3").PowerOff()
+		}},
+		{Block: "recover --force"},
+		{Block: "backup checklist", Until: "people"},
+		{Block: "clients open"},
+		{Block: "dismiss people"},
+		{Block: "code --again"},
+		{Block: "crl import"},
+		{Block: "replace-owner", Skip: "node1 has the owner key"},
+		{Block: "keyferry configure", Before: func(w *World) { w.Replace("node3") }},
+		{Block: "nodes invite node3"},
+		{Block: "keyferry join"},
+		{Block: "slots create"},
+		{Block: "cluster leave", Before: func(w *World) {
+			w.On("node2").PowerOn()
+			w.On("node2").Await("keyferry alerts || true", "left behind|removed")
+		}},
+		{Block: "nodes invite node2"},
+		{Block: "keyferry join", After: func(w *World) { awaitNodes(w, threeNodes...) }},
+		{Block: "keyferry nodes", Until: "node2"},
+	}}
+}
