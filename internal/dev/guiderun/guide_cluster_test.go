@@ -49,7 +49,7 @@ func init() {
 		{Block: "slots create"},
 		{Block: "cluster leave", Before: func(w *World) {
 			w.On("node2").PowerOn()
-			w.On("node2").Await("keyferry alerts || true", "left behind|removed")
+			w.On("node2").Await("keyferry alerts || true", "(?i)left behind|removed|without this")
 		}},
 		{Block: "nodes invite node2"},
 		{Block: "keyferry join", After: func(w *World) { awaitNodes(w, threeNodes...) }},

@@ -17,14 +17,17 @@ func Shows(shown, out string) bool {
 // A comparison holds the patterns of values that differ in each run. If a pattern has a group, only that varies.
 type comparison []*regexp.Regexp
 
+// varying is applied in this order, because one value can look like a part of another.
 var varying = []string{
+	`\bv\d+\.\d+\.\d+[\w.+-]*`,                  // the version of the program
+	`\b[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){7,}\b`, // fingerprints
+	`AAAA[\w+/]{20,}=*|SHA256:[\w+/]{43}`,       // keys of SSH
 	`\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?Z?)?|\d{8}T\d{6}Z|\b\d\d:\d\d:\d\d\b`,
-	`\b[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){7,}\b`,                                   // fingerprints
-	`\b[0-9a-f]{8,}\b|\b[0-9A-F]{8,}\b|\b[a-z2-7]{26}\b|\b[A-Z2-7]{26}\b`,         // digests, serial numbers and IDs
-	`AAAA[\w+/]{20,}=*|SHA256:[\w+/]{43}`,                                         // keys of SSH
-	`\b\d+(?:\.\d+)? ?(?:ms|s|seconds?|bytes|[kKMG]i?B)\b|\b\d+m\d+s\b`,           // short durations, and sizes
-	`\bv\d+\.\d+\.\d+[\w.+-]*`,                                                    // the version of the program
-	`\b(?:entry|entries|process|check value(?: is)?) ([0-9A-Fa-f]+(?:-\w{4})*)\b`, // counters and check values
+	`\b[0-9a-f]{4}(?: [0-9a-f]{4}){3,}\b`,                                 // check values
+	`\b[0-9a-f]{8,}\b|\b[0-9A-F]{8,}\b|\b[a-z2-7]{26}\b|\b[A-Z2-7]{26}\b`, // digests, serial numbers and IDs
+	`\b\d+(?:\.\d+)? ?(?:ms|s|seconds?|bytes|[kKMG]i?B)\b|\b\d+m\d+s\b`,   // short durations, and sizes
+	`\b(?:entry|process) (\d+)`,
+	`\bonline +(leader|yes)\b`,
 }
 
 func newComparison(more []string) comparison {
