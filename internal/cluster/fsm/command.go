@@ -171,6 +171,7 @@ var kinds = map[string]kind{
 	"destructions.forget":  {func() Command { return new(ForgetDestroyed) }, 5, MayManageCodes, false},
 
 	restoreDismiss: {func() Command { return new(DismissItem) }, 4, MayManageBackups, true},
+	exportAdopt:    {func() Command { return new(AdoptExported) }, 7, MayReport, true},
 	restoreExpect:  {func() Command { return new(ExpectKeys) }, 7, MayReport, true},
 	restoreFinish:  {func() Command { return new(FinishRestore) }, 4, MayReport, true},
 

@@ -275,6 +275,7 @@ func TestAuthorization(t *testing.T) {
 		"crl.merge":          {&ImportCRL{Of: testList, Act: "act-2", List: SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
 
 		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},
+		exportAdopt:    {&AdoptExported{Slot: "payments"}, nodes},
 		restoreExpect:  {&ExpectKeys{Slot: "payments", File: "later.tar"}, nodes},
 		restoreFinish:  {&FinishRestore{}, nodes},
 

@@ -33,7 +33,9 @@ var refusals = map[string]refusal{
 
 	// Exports.
 	"export-open":   {Conflict, "slot %q already has an export for this recipient, as %q: close that first"},
-	"export-closed": {Conflict, "the export of the key %q from slot %q to this recipient is closed: a security officer can open one"},
+	"export-closed": {Conflict, "no export of the key %q from slot %q is open: a security officer can open one"},
+	"export-other":  {Conflict, "the export of the key %q from slot %q is open only for another recipient: a security officer can open one for this one"},
+	"export-adopt":  {Conflict, "only a node that is restoring keys of slot %q can add the records of their exports"},
 	"no-export":     {NotFound, "slot %q has no export for the recipient %q, and no request for one"},
 	"export-alone": {Conflict,
 		"nobody has approved this export, so %q, who opened it, cannot also carry it out: a crypto officer whose password they do not know must do that"},
