@@ -311,19 +311,21 @@ func (m *Member) roots() []*x509.Certificate {
 
 // admits tells whether a certificate is that of a member: it is for the registered identity key, whichever owner has
 // certified that. A node that was away may have missed that another got a new key, and learns of it only from a node
-// that it admits: while it sees no majority, it believes a later certificate in the same name of the owner of now.
+// that it admits. So while it sees no majority, it also admits a key that the current owner has certified in that name,
+// and that has never been a member's.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
 	key := fsm.KeyHash(pic)
 	if err != nil || n.Admits(key) {
 		return err
 	}
+
+	s := m.State()
 	refused := fmt.Errorf("the identity key is not the one that node %q is known by", name)
-	registered, err := x509.ParseCertificate(n.Identity)
 	switch {
-	case err != nil, m.Cluster.Status().Quorum, n.Had(key), m.State().Barred(key):
+	case m.Cluster.Status().Quorum, pic.Subject.CommonName != name, n.Had(key), s.KnowsIdentity(key):
 		return refused
-	case pic.Subject.CommonName != name || !pic.NotBefore.After(registered.NotBefore):
+	case s.MayHaveForgotten(n, pic.NotBefore) && !isLater(pic, n):
 		return refused
 	case identity.MadeBy(pic, identity.OwnerOf(pic, m.Identity.Owners())) != nil:
 		return refused

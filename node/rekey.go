@@ -61,17 +61,26 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 	})
 }
 
+// isLater reports whether a certificate begins after the registered one of n. Older versions tell a new key by that alone.
+func isLater(pic *x509.Certificate, n fsm.Node) bool {
+	registered, err := x509.ParseCertificate(n.Identity)
+	return err == nil && pic.NotBefore.After(registered.NotBefore)
+}
+
 // checkAbsent refuses a certificate for a new key that a node which is away would not accept on its return; see admits.
 func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error {
 	s := rn.m.State()
-	current, err := x509.ParseCertificate(s.Nodes[rn.m.Name()].Identity)
-	if err != nil || pic.NotBefore.After(current.NotBefore) {
+	self := s.Nodes[rn.m.Name()]
+	current, err := x509.ParseCertificate(self.Identity)
+	if err != nil || isLater(pic, self) {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		if name == rn.m.Name() {
+		admitsIt := s.Nodes[name].Protocol >= fsm.ProtocolRetired && !s.MayHaveForgotten(self, pic.NotBefore)
+		if name == self.Name || admitsIt {
 			continue
 		}
 		if _, err := rn.m.Peers.health(ctx, name); err != nil {

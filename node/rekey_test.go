@@ -336,11 +336,46 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	t.Run("certified and then away", func(t *testing.T) { awayAtTheEnd(t, a, b, m, late) })
 }
 
-// A node that was away accepts a new key only with a later certificate, and certificates count in seconds.
+// A node that was away accepts new keys whose certificates are older than the ones it knows, and no key that was replaced.
+func TestKeysReplacedWithEarlierCertificates(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	owner, away := members[0], members[2]
+	replace := func(m *Member) {
+		nodetest.Eventually(t, "a quorum", func() bool { return m.Cluster.Status().Quorum })
+		r := need(m.NewKeyRequest(t.Context(), console))(t)
+		der := need(owner.Identity.certify(owner.State(), r.Raw, identity.Created(m.Identity.pic).Add(-time.Minute)))(t)
+		if err := m.ReplaceIdentityKey(t.Context(), console, need(x509.ParseCertificate(der))(t)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	replaced := members[1].Identity.pic // it has the latest date of all
+	replace(members[1])
+	nodetest.Eventually(t, "node3 knows that the key is replaced", func() bool { return !away.State().Nodes["node2"].Admits(fsm.KeyHash(replaced)) })
+
+	cfg := away.node.cfg
+	away.node.Close()
+	replace(members[0])
+	replace(members[1])
+
+	back := need(open(t, cfg).Member())(t)
+	nodetest.Eventually(t, "node3 hears the others", func() bool { return back.Peers.Seen("node1").Answers && back.Peers.Seen("node2").Answers })
+
+	owner.node.Close()
+	members[1].node.Close()
+	nodetest.Eventually(t, "node3 sees no majority", func() bool { return !back.Cluster.Status().Quorum })
+	if back.admits("node2", replaced) == nil {
+		t.Error("node3 admits a key that was replaced")
+	}
+}
+
+// In a cluster of an older version, a node that was away needs a later certificate, and certificates count in seconds.
 func TestKeysReplacedAtOnce(t *testing.T) {
 	t.Parallel()
 	clock := &wrongClock{}
 	members := newCluster(t, 3, func(c *Config) {
+		c.Protocol = fsm.ProtocolRetired - 1
 		c.ClockLimit = 2 * time.Minute
 		if c.Name == "node1" {
 			c.Now = clock.now

@@ -149,7 +149,7 @@ func (c *CreateCluster) apply(s *State, m Meta) error {
 		return refuse("speaks-for-another", m.Node, c.Node.Name)
 	}
 	n := c.Node.keeping(Node{Status: Connected, Joined: m.Time})
-	s.Cluster = Info{ID: c.ID, Name: c.Name, Created: m.Time, Owner: c.Owner}
+	s.Cluster = Info{ID: c.ID, Name: c.Name, Created: m.Time, Owner: c.Owner, AllRetired: n.Protocol >= ProtocolRetired}
 	s.Nodes = with(s.Nodes, n.Name, n)
 	return nil
 }
@@ -294,9 +294,10 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 	return nil
 }
 
-// forgetNode drops all that is known of a node.
+// forgetNode drops all that is known of a node, except its identity keys.
 func (s *State) forgetNode(node string, m Meta) {
 	n, protocol := s.Nodes[node], s.Protocol()
+	s.retire(append(slices.Clone(n.Past), PastIdentity{Key: n.Key}))
 	s.Nodes = without(s.Nodes, node)
 	s.withdrawNodeRequests(node, m)
 	s.removeTrust(node)

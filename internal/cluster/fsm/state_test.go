@@ -39,6 +39,7 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
+	s.retire([]PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true
 	s.Approvals = with(s.Approvals, "running", Approval{ID: "running", State: ApprovalUsed, Running: "act-1"})

@@ -65,7 +65,9 @@ func (c *ReplaceIdentity) apply(s *State, m Meta) error {
 		return refuse("identity-before", n.Name)
 	default:
 		past := append(slices.Clone(n.Past), PastIdentity{n.Identity, n.Key, m.Time})
-		n.Past, n.Changing = past[max(0, len(past)-maxPast):], true
+		excess := max(0, len(past)-maxPast)
+		s.retire(past[:excess])
+		n.Past, n.Changing = past[excess:], true
 	}
 	n.Identity, n.Key = c.Identity, c.Key
 	if err := s.checkNode(n); err != nil {
