@@ -3,6 +3,10 @@
 package restore
 
 import (
+	"context"
+	"fmt"
+	"slices"
+
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -37,4 +41,14 @@ func (r openBackup) newExports(s *fsm.State, slot string, prints []string) (list
 		}
 	}
 	return list
+}
+
+// adoptExports adds records to the cluster's, in parts. It runs within the act that restores their keys.
+func (rs *Restores) adoptExports(ctx context.Context, slot string, records []fsm.Exported) error {
+	for part := range slices.Chunk(records, fsm.MaxAdopted) {
+		if err := rs.h.Apply(ctx, &fsm.AdoptExported{Slot: slot, Exported: part}, rs.h.Self()); err != nil {
+			return fmt.Errorf("recording the exports of the keys: %w", err)
+		}
+	}
+	return nil
 }

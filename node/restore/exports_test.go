@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -43,10 +44,44 @@ func TestRestoredKeyBringsItsRecipients(t *testing.T) {
 	checkRefusal(t, err, "")
 
 	var got []fsm.Exported
-	for _, c := range sent[*fsm.RecordPackage](m) {
+	for _, c := range sent[*fsm.AdoptExported](m) {
 		got = append(got, c.Exported...)
 	}
 	if want := []fsm.Exported{{Key: fp, Slot: autoSlot, Recipient: "kms", Result: fsm.Done}}; !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestManyRecordsOfExportsPrecedeThePackage(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, autoSlot)
+	m.state.Cluster.ID = "another"
+	id := m.open(autoSlot).ID
+
+	const records = 5000
+	fp := recordedKey("automatic").Fingerprint
+	open := must(m.waiting.find(id, console, m.h.Now()))
+	for i := range records {
+		open.exported[fp] = append(open.exported[fp], fsm.Exported{Key: fp, Slot: autoSlot, Fingerprint: fmt.Sprintf("%064x", i), Result: fsm.Done})
+	}
+	_, err := m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
+	checkRefusal(t, err, "")
+
+	adopted := 0
+	for _, cmd := range sent[fsm.Command](m) {
+		if _, err := fsm.EncodeLogEntry(cmd, fsm.Meta{}); err != nil {
+			t.Error(err)
+		}
+		switch cmd := cmd.(type) {
+		case *fsm.AdoptExported:
+			adopted += len(cmd.Exported)
+		case *fsm.RecordPackage:
+			if adopted != records {
+				t.Errorf("the package is recorded after %d of %d records", adopted, records)
+			}
+		}
+	}
+	if adopted != records {
+		t.Errorf("%d of %d records were sent", adopted, records)
 	}
 }

@@ -387,6 +387,10 @@ func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part
 	_, b.Uses = usesOf(h.Slot, prints, wanted)
 	rs.h.State().Spare(b)
 	err = rs.h.Acts.DoAs(ctx, actor, rs.restoreAct(actor, from, h.Slot, prints, wanted), func() error {
+		if err := rs.adoptExports(ctx, h.Slot, open.newExports(rs.h.State(), h.Slot, prints)); err != nil {
+			return err
+		}
+
 		sealing, err := rs.around.Identity.Sealing()
 		if err != nil {
 			return err
@@ -411,8 +415,7 @@ func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part
 
 		rs.h.Fault("restore: kept")
 		_, err = rs.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
-			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b},
-			Exported: open.newExports(rs.h.State(), h.Slot, prints)}, actor)
+			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, actor)
 		if err != nil {
 			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))
 		}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
 	"maps"
@@ -17,6 +18,7 @@ import (
 const (
 	exportOpen  = "export.open"
 	exportClose = "export.close"
+	exportAdopt = "export.adopt"
 
 	// ActExport is the act that wraps a key for the recipient of an open export.
 	ActExport = "key.export"
@@ -239,9 +241,19 @@ func (s *State) mayExport(c *BeginAct, m Meta) error {
 
 	e := s.Exports[exportName(c.Slot, c.Recipient)]
 	if !m.Time.Before(e.Until) || !slices.Contains(e.Keys, fp) {
-		return refuse("export-closed", clip(keys[0].Label), c.Slot)
+		return s.refuseExport(c.Slot, keys[0], m.Time)
 	}
 	return check(s.checkExporter(e, m.Actor), s.checkRoomToExport(fp, e.Fingerprint))
+}
+
+// refuseExport says why a key cannot be exported to a recipient for whom no export of it is open.
+func (s *State) refuseExport(slot string, key ActKey, now time.Time) error {
+	name := clip(cmp.Or(key.Label, key.Fingerprint))
+	hasKey := func(e Export) bool { return e.Slot == slot && slices.Contains(e.Keys, key.Fingerprint) }
+	if slices.ContainsFunc(OpenExports(s, now), hasKey) {
+		return refuse("export-other", name, slot)
+	}
+	return refuse("export-closed", name, slot)
 }
 
 // checkExporter refuses the account that has opened an export without approvals, its API tokens, and an account whose password it knows.

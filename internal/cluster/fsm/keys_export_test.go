@@ -105,7 +105,7 @@ func TestExportIsClosedUntilOpened(t *testing.T) {
 	viewing := exporting("ca", "root")
 	viewing.Permission = MayView
 	viewing.Slot = ""
-	wantReason(t, "another recipient", s, step{"node1", cora, other}, "export-closed")
+	wantReason(t, "another recipient", s, step{"node1", cora, other}, "export-other")
 	wantReason(t, "another key", s, step{"node1", cora, exporting("ca", "web")}, "export-closed")
 	wantReason(t, "another permission", s, step{"node1", as("vera"), viewing}, "no-role")
 	wantReason(t, "a second opening", s, opensRoot, "export-open")
@@ -284,20 +284,22 @@ func TestLostHistoryClosesExports(t *testing.T) {
 
 func TestRestoredKeyBringsItsRecipients(t *testing.T) {
 	record := ExportedKeys(play(t, exportBase(t), opensRoot, exportsRoot, endsExport(Done)), "root")[0]
-	p := testPackage("pkg-backup", "node1")
-	p.Slot = "ca"
-	p.Keys = []string{"root"}
-	p.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
-	if got := resultOfExport(t, play(t, exportBase(t), step{"node1", anna, &RecordPackage{Package: p, Exported: []Exported{record}}})); got != Done {
+	adopts := &AdoptExported{Slot: "ca", Exported: []Exported{record}}
+	s := exportBase(t)
+	wantReason(t, "without a restore", s, step{"node1", daemon1, adopts}, "export-adopt")
+
+	s = play(t, s, step{"node1", anna, &BeginAct{ID: "act-restore", Act: backupRestore, Object: "slot/ca", Slot: "ca", Permission: MaySynchronize}})
+	wantReason(t, "on another node", s, step{"node2", daemon2, adopts}, "export-adopt")
+	if got := resultOfExport(t, play(t, s, step{"node1", daemon1, adopts})); got != Done {
 		t.Errorf("in another cluster, the export is %q", got)
 	}
+	wantCode(t, (&AdoptExported{Slot: "ca", Exported: []Exported{record.In("other")}}).validate(), Invalid)
 
-	otherKey := record
-	otherKey.Key = "web"
-	for _, e := range []Exported{otherKey, record.In("other")} {
-		if err := (&RecordPackage{Package: p, Exported: []Exported{e}}).validate(); !isCode(err, Invalid) {
-			t.Errorf("a package brings %+v: %v", e, err)
-		}
+	record.Label = strings.Repeat("<", maxKeyLabel)
+	record.By = strings.Repeat("<", maxText)
+	record.Recipient = strings.Repeat("<", maxRecipientName)
+	if _, err := EncodeLogEntry(&AdoptExported{Slot: "ca", Exported: slices.Repeat([]Exported{record}, MaxAdopted)}, Meta{}); err != nil {
+		t.Errorf("the longest records: %v", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -59,17 +60,34 @@ func (e Exported) In(slot string) Exported {
 	return e
 }
 
-// checkExported refuses a record that is not about a key which the package restores.
-func (p *Package) checkExported(e Exported) error {
-	if p.Backup == nil || e.Slot != p.Slot || !slices.Contains(p.Keys, e.Key) {
-		return Errorf(Invalid, "only a key from a backup brings the records of its exports")
-	}
-	return e.validate()
+// MaxAdopted keeps an AdoptExported within MaxCommand, even if JSON escapes each character of its texts.
+const MaxAdopted = 150
+
+// AdoptExported adds the records that keys from a backup bring with them. A node sends them during the act of the restore, before it
+// records the package, so that no key arrives without them. Those of a large slot do not fit in one command.
+type AdoptExported struct {
+	Slot     string     `json:"slot"`
+	Exported []Exported `json:"exported"`
 }
 
-// adoptExported adds the records that keys from a backup bring with them.
-func (s *State) adoptExported(records []Exported) error {
-	for _, e := range records {
+func (c *AdoptExported) Kind() string               { return exportAdopt }
+func (c *AdoptExported) rules() rules               { return report(naming(c.Slot)) }
+func (c *AdoptExported) describe() (string, string) { return "slot/" + c.Slot, "" }
+
+func (c *AdoptExported) validate() error {
+	if slices.ContainsFunc(c.Exported, func(e Exported) bool { return e.Slot != c.Slot }) {
+		return Errorf(Invalid, "the record of an export names another slot than the one that is restored")
+	}
+	return check(checkLabel(c.Slot), checkRange("number of exports", len(c.Exported), 0, MaxAdopted), checkEach(c.Exported, Exported.validate))
+}
+
+func (c *AdoptExported) apply(s *State, m Meta) error {
+	restores := func(a Act) bool { return a.Act == backupRestore && a.Node == m.Node && a.Object == "slot/"+c.Slot }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(s.Acts)), restores) {
+		return refuse("export-adopt", c.Slot)
+	}
+
+	for _, e := range c.Exported {
 		if err := s.checkRoomToExport(e.Key, e.Fingerprint); err != nil {
 			return err
 		}

@@ -71,8 +71,6 @@ type Receipt struct {
 // records, the oldest is forgotten.
 type RecordPackage struct {
 	Package Package `json:"package"` // Source, Created, By, Receipts, Refusals and Level are set by apply
-
-	Exported []Exported `json:"exported,omitempty" since:"7"` // the records of exports that a backup has of these keys
 }
 
 func (c *RecordPackage) Kind() string { return "package.record" }
@@ -140,7 +138,7 @@ func (c *RecordPackage) validate() error {
 			}
 		}
 	}
-	return check(checkToken("package id", p.ID), checkLabel(p.Slot), checkEach(c.Exported, p.checkExported), checkNames("the package", p.Receivers, maxNodes),
+	return check(checkToken("package id", p.ID), checkLabel(p.Slot), checkNames("the package", p.Receivers, maxNodes),
 		checkHash("SHA-256 of the package", p.SHA256), checkTime("expiry of the package", p.Expires))
 }
 
@@ -173,7 +171,7 @@ func (c *RecordPackage) apply(s *State, m Meta) error {
 			return err
 		}
 	}
-	if err := check(s.keepsLevel(&p, m.Node), s.adoptExported(c.Exported)); err != nil {
+	if err := s.keepsLevel(&p, m.Node); err != nil {
 		return err
 	}
 	if !m.Time.Before(p.Expires) {

@@ -156,22 +156,36 @@ func (x *Exports) onToken(ctx context.Context, slot, fp string) (*hsm.Token, hsm
 	return token, key, nil
 }
 
-// checkHash refuses a hash that the token cannot use. It never chooses another one, because the recipient expects this one.
-func (x *Exports) checkHash(ctx context.Context, token *hsm.Token, hash crypto.Hash) error {
+// Hashes returns the names of the hashes with which this node's token of a slot can wrap keys, the preferred one first.
+func (x *Exports) Hashes(ctx context.Context, slot string) ([]string, error) {
+	token, err := x.slots.Token(slot)
+	if err != nil {
+		return nil, err
+	}
+	return x.hashesOf(ctx, token)
+}
+
+// hashesOf is Hashes for a token. It refuses one that has none.
+func (x *Exports) hashesOf(ctx context.Context, token *hsm.Token) (names []string, err error) {
 	usable, err := token.ExportHashes(ctx)
 	if err != nil {
-		return fmt.Errorf("testing how the HSM wraps keys: %w", err)
-	}
-	if slices.Contains(usable, hash) {
-		return nil
+		return nil, fmt.Errorf("testing how the HSM wraps keys: %w", err)
 	}
 	if len(usable) == 0 {
-		return acts.Refuse("the HSM of %s cannot wrap keys with RSA-OAEP and RFC 5649: use a node with another HSM, or the HSM's own tools", x.h.Name())
+		return nil, acts.Refuse("the HSM of %s cannot wrap keys with RSA-OAEP and RFC 5649: use a node with another HSM, or the HSM's own tools", x.h.Name())
 	}
 
-	var names []string
 	for _, h := range usable {
 		names = append(names, keywrap.HashName(h))
+	}
+	return names, nil
+}
+
+// checkHash refuses a hash that the token cannot use. It never chooses another one, because the recipient expects this one.
+func (x *Exports) checkHash(ctx context.Context, token *hsm.Token, hash crypto.Hash) error {
+	names, err := x.hashesOf(ctx, token)
+	if err != nil || slices.Contains(names, keywrap.HashName(hash)) {
+		return err
 	}
 	return fsm.About("hash", acts.Refuse("the HSM of %s has no RSA-OAEP with %s: choose the hash %s, here and in the other system",
 		x.h.Name(), keywrap.HashName(hash), strings.Join(names, " or ")))

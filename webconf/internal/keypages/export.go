@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"html/template"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -136,8 +137,20 @@ func closeExport(c *base.Call) error {
 	return c.Done(paths.Key(slot, fp), "The export is closed for all its keys.")
 }
 
-var exportHashes = []base.Choice{
-	{Value: "sha256", Words: "SHA-256", Chosen: true}, {Value: "sha1", Words: "SHA-1"}, {Value: "sha384", Words: "SHA-384"}, {Value: "sha512", Words: "SHA-512"},
+// hashInput offers the hashes that the HSM of a node has. It proposes only SHA-256, so that nobody gets another one without choosing it.
+func hashInput(node string, hashes []string) base.Input {
+	const usual = "sha256"
+	in := base.Input{Name: "hash", Label: "Hash of RSA-OAEP", Type: "select", Hint: "The one that the other system expects. Azure needs SHA-1."}
+	if !slices.Contains(hashes, usual) {
+		in.Choices = []base.Choice{{Words: "Choose a hash"}}
+		in.Hint = "The HSM of " + node + " has no RSA-OAEP with SHA-256. Choose " + keywrap.Spell(hashes...) + " here and in the other system, " +
+			"or use a node that has this slot on another HSM."
+	}
+
+	for _, name := range hashes {
+		in.Choices = append(in.Choices, base.Choice{Value: name, Words: keywrap.Spell(name), Chosen: name == usual})
+	}
+	return in
 }
 
 func exportKeyPage(c *base.Call) error {
@@ -159,11 +172,16 @@ func showExportKey(c *base.Call, f *base.Form) error {
 		return c.Done(paths.Key(slot, fp), "No export of this key is open. A security officer can open one.")
 	}
 
+	hashes, err := c.Member.Exports.Hashes(c.Request().Context(), slot)
+	if err != nil {
+		return err
+	}
+
 	d.Button = "Export key"
 	d.Text = []string{"The HSM of " + c.Member.Name() + " wraps the key into a file that only the recipient can open."}
 	d.Fields = []base.Input{
 		{Name: "recipient", Label: "Recipient", Type: "select", Choices: base.Choices(recipients)},
-		{Name: "hash", Label: "Hash of RSA-OAEP", Type: "select", Choices: exportHashes, Hint: "The one that the other system expects. Azure needs SHA-1."},
+		hashInput(c.Member.Name(), hashes),
 		{Name: "azure", Label: "Azure key ID", Optional: true, Hint: "For a .byok file: the address of the vault's key exchange key."},
 	}
 	return c.Show(d.Page(f))
@@ -171,8 +189,13 @@ func showExportKey(c *base.Call, f *base.Form) error {
 
 func exportKey(c *base.Call) error {
 	f := c.ReadForm("export")
-	if f.Text("azure") != "" && !export.SuitsAzure(f.Text("hash")) {
+	switch {
+	case f.Text("hash") == "":
+		f.Fail("hash", "Choose the hash that the other system expects.")
+	case f.Text("azure") != "" && !export.SuitsAzure(f.Text("hash")):
 		f.Fail("hash", "Choose SHA-1. Azure Key Vault cannot open a file with another hash.")
+	}
+	if !f.OK() {
 		return showExportKey(c, f)
 	}
 
