@@ -3,7 +3,9 @@ package node
 import (
 	"bytes"
 	"crypto"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -72,5 +74,40 @@ func TestWrappedKeyInDomain(t *testing.T) {
 	}
 	if left := need(m.Issuing.ImportKeys(ctx, vault))(t); !importKey.SingleUse || len(left) > 0 {
 		t.Errorf("%+v has left %d import keys", importKey, len(left))
+	}
+}
+
+// The node stops between storing the key and destroying the import key.
+func TestImportKeyInDomainEndsAfterACrash(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1, func(c *Config) {
+		c.Fault = func(point string) {
+			if point == "wrapped import: stored" {
+				runtime.Goexit()
+			}
+		}
+	})[0]
+	ctx := t.Context()
+	recoveryCode(t, m)
+	newDomain(t, m)
+
+	used := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
+	unused := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
+	private, public := wraptest.Encode(t, wraptest.NewEC(t))
+	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(used.PublicKey), private, crypto.SHA1), Public: public}
+
+	var importing sync.WaitGroup
+	importing.Go(func() {
+		_, err := m.Issuing.BringWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file)
+		t.Errorf("the import was not interrupted: %v", err)
+	})
+	importing.Wait()
+
+	nodetest.Eventually(t, "only the unused import key is left", func() bool {
+		left, err := m.Issuing.ImportKeys(ctx, vault)
+		return err == nil && len(left) == 1 && left[0].Fingerprint == unused.Fingerprint
+	})
+	if key := listed(t, tokenIn(t, m, vault), "root"); !key.Protected {
+		t.Errorf("the key is not protected: %+v", key)
 	}
 }

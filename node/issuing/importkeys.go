@@ -22,7 +22,7 @@ import (
 
 // An import key is an RSA key for which another system wraps keys. It is a token object, because the other side may need days, and a
 // session object ends whenever another slot is activated. It has one of Keyferry's own IDs, so nothing lists, copies or backs it up, and
-// no client reaches it. The ID has its expiry, so there is no other record that a crash could lose.
+// no client reaches it. The ID has its expiry, so that needs no record which a crash could lose.
 
 const (
 	importKeyPrefix = "keyferry:import/"
@@ -259,14 +259,14 @@ func destroyImportKeys(ctx context.Context, token *hsm.Token, chosen func(id []b
 	return nil
 }
 
-// ExpireImportKeys destroys expired import keys until ctx ends. It calls an HSM only if a listing has shown such a key.
+// ExpireImportKeys destroys expired and used-up import keys until ctx ends. It calls an HSM only if a listing has shown such a key.
 func (i *Issuing) ExpireImportKeys(ctx context.Context) {
 	again := retry.Backoff{First: expiryPause, Most: 10 * time.Minute}
 	for again.Wait(ctx) == nil {
-		if err := i.destroyExpired(ctx); err == nil {
+		if err := errors.Join(i.destroyUsed(ctx), i.destroyExpired(ctx)); err == nil {
 			again.Reset()
 		} else if ctx.Err() == nil {
-			i.h.Log.Warn("expired import keys were not destroyed", "error", err)
+			i.h.Log.Warn("expired or used import keys were not destroyed", "error", err)
 		}
 	}
 }
@@ -278,7 +278,7 @@ func (i *Issuing) destroyExpired(ctx context.Context) (failed error) {
 		return !now.Before(expires)
 	}
 
-	for _, slot := range i.slotsWithExpired(now) {
+	for _, slot := range i.slotsWithImportKeys(func(expires time.Time) bool { return !now.Before(expires) }) {
 		token, err := i.slots.Token(slot)
 		if err != nil {
 			continue // until the slot is activated
@@ -294,11 +294,12 @@ func (i *Issuing) destroyExpired(ctx context.Context) (failed error) {
 	return failed
 }
 
-func (i *Issuing) slotsWithExpired(now time.Time) (slots []string) {
+// slotsWithImportKeys returns the slots whose last listing had import keys, chosen by the first expiry.
+func (i *Issuing) slotsWithImportKeys(chosen func(expires time.Time) bool) (slots []string) {
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
 	for slot, seen := range i.bySlot {
-		if !seen.importExpiry.IsZero() && !now.Before(seen.importExpiry) {
+		if !seen.importExpiry.IsZero() && chosen(seen.importExpiry) {
 			slots = append(slots, slot)
 		}
 	}

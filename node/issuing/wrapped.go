@@ -6,7 +6,6 @@ import (
 	"crypto"
 	"crypto/rand"
 	"errors"
-	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -48,6 +47,9 @@ func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string
 	if err != nil {
 		return Created{}, err
 	}
+	if err := i.finishInterruptedImport(ctx, slot, token); err != nil {
+		return Created{}, err
+	}
 	importKeys, err := i.validImportKeys(ctx, token)
 	if err != nil {
 		return Created{}, err
@@ -57,15 +59,13 @@ func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string
 	}
 
 	var warning string
-	store := func(ctx context.Context, key hsm.Key) error {
+	store := func(ctx context.Context, key hsm.Key) (err error) {
 		w.key = key
-		if err := w.unwrap(ctx, token, (*hsm.Import).Unwrap); err != nil {
-			return w.explain(err)
+		if i.usesImportKeysOnce(slot) {
+			warning, err = i.storeOnce(ctx, token, &w)
+			return err
 		}
-		if i.usesImportKeysOnce(slot) { // at once, because the rest of the act can fail
-			warning = w.destroyImportKey(ctx, token)
-		}
-		return nil
+		return w.store(ctx, token)
 	}
 
 	made, err := i.bring(ctx, actor, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
@@ -73,12 +73,12 @@ func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string
 	return made, err
 }
 
-// destroyImportKey destroys the import key that has opened the file. It returns a warning if that fails, because the import has succeeded.
-func (w *wrappedImport) destroyImportKey(ctx context.Context, token *hsm.Token) (warning string) {
-	if err := destroyImportKeys(ctx, token, func(id []byte) bool { return bytes.Equal(id, w.importKey.ID) }); err != nil {
-		return fmt.Sprintf("The import key could not be destroyed (%v). Destroy it, or delete the wrapped file.", err)
+// store puts the key on the token.
+func (w *wrappedImport) store(ctx context.Context, token *hsm.Token) error {
+	if err := w.unwrap(ctx, token, (*hsm.Import).Unwrap); err != nil {
+		return w.explain(err)
 	}
-	return ""
+	return nil
 }
 
 // readWrapped validates the input of an import. It completes the purpose in n.
