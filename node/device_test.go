@@ -121,7 +121,7 @@ func TestHalfRefused(t *testing.T) {
 	nodetest.Eventually(t, "the other half is shown with the reason", func() bool {
 		reasons := shown()
 		return len(reasons) == keys/2 && !slices.ContainsFunc(reasons, func(r string) bool {
-			return !strings.Contains(r, "CKR_DEVICE_MEMORY") || !strings.Contains(r, "tried again at")
+			return !strings.Contains(r, "CKR_DEVICE_MEMORY") || !strings.Contains(r, "The HSM is full") || !strings.Contains(r, "tried again at")
 		})
 	})
 	if o, err := b.Sync.Here(t.Context(), "demo"); err != nil || o.Loose != 0 || len(o.Keys) != keys/2+1 {

@@ -248,6 +248,7 @@ func (m *Modules) Register(ctx context.Context, actor fsm.Actor, q NewEntry) (En
 	if err != nil {
 		return Entry{}, err
 	}
+	m.awaitProfile(ctx, r.Name)
 	return m.entry(r.Name)
 }
 
@@ -289,6 +290,15 @@ func (m *Modules) enableModule(r registration) error {
 	m.around.Slots.Nudge()
 	m.around.Changed()
 	return nil
+}
+
+// awaitProfile waits for the first answer of a module that was just started. It tells the kind of HSM, and so the default budget of calls.
+func (m *Modules) awaitProfile(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	if mod := m.around.Registry.running(name); mod != nil {
+		_, _ = mod.Info(ctx) // the module's entry shows a failure
+	}
 }
 
 // checkRegistration refuses names that would be mistaken for others.
@@ -423,6 +433,9 @@ func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Ch
 	})
 	if err != nil {
 		return Entry{}, err
+	}
+	if was && !r.Disabled {
+		m.awaitProfile(ctx, name)
 	}
 	return m.entry(name)
 }

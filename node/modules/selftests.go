@@ -251,6 +251,16 @@ func (m *Modules) testOf(module, serial string) (testResult, error) {
 	return m.stored(module)
 }
 
+// lacksOwnTest reports whether a token needs a test of its own, and has had none. testOf then returns that of another token.
+func (m *Modules) lacksOwnTest(module, serial string) bool {
+	mod, err := m.around.Module(module)
+	if err != nil || mod.Profile().Complete {
+		return false
+	}
+	_, err = m.stored(tokenResultKey(module, serial))
+	return errors.Is(err, store.ErrAbsent)
+}
+
 func (m *Modules) keyLimits(t testResult, s slots.View) (limits []KeyLimit) {
 	slot := m.h.State().Slots[s.Label]
 	node := m.h.Name()

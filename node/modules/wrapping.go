@@ -39,7 +39,7 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w fsm.Wr
 		}
 	}
 
-	if err != nil { // a test that has failed waits for the next round, because it may have crashed the module
+	if err != nil || m.lacksOwnTest(module, serial) { // a test that has failed waits for the next round, because it may have crashed the module
 		m.Wake()
 	}
 	return w
