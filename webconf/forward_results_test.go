@@ -17,7 +17,15 @@ func oneLoginPages(v *situation.Situation, text string) []base.Page {
 		all.Rows = append(all.Rows, forwardpages.NewResultRow(v,
 			forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
 	}
+
+	running := forwardpages.ResultsView{Done: 1}
+	for _, o := range []forward.Outcome{forward.Done, forward.Running, forward.Queued} {
+		r := forward.Result{Node: "node2", Outcome: o}
+		running.Run.Results = append(running.Run.Results, r)
+		running.Rows = append(running.Rows, forwardpages.NewResultRow(v, r, "/"))
+	}
 	return []base.Page{
+		forwardpages.ResultsOf("Create slot "+text, running),
 		forwardpages.ResultsOf("Create slot "+text, all), forwardpages.ResultsOf("Offline", forwardpages.ResultsView{Rows: all.Rows[4:5], Single: true}),
 		{Name: "repeat", Title: "Create slot", Data: peoplepages.RequestView{Send: "/new-slot", Fields: []base.Given{{Name: "label", Value: text}}}},
 	}

@@ -32,6 +32,10 @@ const (
 	Older     Outcome = "older"
 	Skipped   Outcome = "skipped" // after another node's token has refused the code, or may have
 	Unknown   Outcome = "unknown"
+
+	// Only in a run that has not ended.
+	Running Outcome = "running"
+	Queued  Outcome = "queued"
 )
 
 // A Result is an Outcome with what the node has said about it.
@@ -176,6 +180,11 @@ type Run struct {
 	Results []Result
 }
 
+// Ended reports whether all nodes have had their turn.
+func (r Run) Ended() bool {
+	return !slices.ContainsFunc(r.Results, func(result Result) bool { return result.Outcome == Running || result.Outcome == Queued })
+}
+
 // Remaining returns the nodes on which the form can be sent again. Where the outcome is unknown, the user should check first.
 func (r Run) Remaining() []string {
 	var nodes []string
@@ -203,6 +212,16 @@ func (k *Runs) Add(r Run) Run {
 	r.Time = time.Now()
 	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-maxRuns)), r)
 	return r
+}
+
+// Update replaces the results of a run that was added before it had ended.
+func (k *Runs) Update(id string, results []Result) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if i := slices.IndexFunc(k.list, func(r Run) bool { return r.ID == id }); i >= 0 {
+		k.list[i].Results = slices.Clone(results)
+		k.list[i].Time = time.Now()
+	}
 }
 
 // Get returns a run to the account that made it.

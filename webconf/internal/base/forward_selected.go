@@ -48,24 +48,36 @@ func (r Route) run(c *Call) error {
 
 // runOn sends the form to each of the nodes in turn, and answers the browser.
 func (r Route) runOn(c *Call, nodes []string) error {
-	sent := c.Request().PostForm
-	here := c.Member.Name()
 	run := r.selection.newRun(c)
 	c.Review.Nodes = nodes
+	if r.showsProgress(c, nodes) {
+		return r.runWithProgress(c, run, nodes)
+	}
+
+	var local *Call
+	run.Results, local = r.takeTurns(c, nodes, func(forward.Result) {})
+	return c.finishRun(run, nodes, local)
+}
+
+// takeTurns sends the form to each of the nodes in turn, and passes each result to ended. local is as in showOutcome.
+func (r Route) takeTurns(c *Call, nodes []string, ended func(forward.Result)) (results []forward.Result, local *Call) {
+	sent := c.Request().PostForm
+	here := c.Member.Name()
 	// This node's own turn uses a copy of the call, which collects the response instead of writing it to the browser.
-	local := *c
+	local = new(*c)
 	local.Answer = &forward.Answer{}
 
 	// A form that sends an existing authentication code stops early, so that a wrong code does not use up an attempt on every token. In the
 	// form for a new slot, "code" is the code to set, and is not tried.
 	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot")
-	run.Results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, _ error) {
+	results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, err error) {
 		// A redirect means that the node has acted. Its review has covered all selected nodes, except for what only they know.
 		defer func() {
 			if c.Review.Wanted && a.Redirect != "" {
 				c.Review.Wanted = false
 				c.Review.Further = true
 			}
+			ended(forward.ResultOf(node, a, err))
 		}()
 
 		if c.Review.Further {
@@ -75,18 +87,22 @@ func (r Route) runOn(c *Call, nodes []string) error {
 		if node != here {
 			return c.sendForm(node)
 		}
-		if err := r.handleReviewed(&local); err != nil {
-			ErrorPage(&local, err)
+		if err := r.handleReviewed(local); err != nil {
+			ErrorPage(local, err)
 		}
 		return *local.Answer, nil
 	})
+	return results, local
+}
 
+// finishRun answers the browser after the last turn: with a review that a node has asked for, or with the outcome.
+func (c *Call) finishRun(run forward.Run, nodes []string, local *Call) error {
 	c.ExtendDeadline(UploadTime)
 	c.Review.Nodes = nodes
 	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
 		return c.askReviewOn(run, at)
 	}
-	return c.showOutcome(run, nodes, &local)
+	return c.showOutcome(run, nodes, local)
 }
 
 // showOutcome answers the browser after a run: with the rejected form, the next page, or the page of results. local is the call with

@@ -34,6 +34,7 @@ const (
 type selectableForm struct {
 	title string   // of its results; the label of the slot follows
 	plain []string // its fields that are not secret, and are filled in again
+	act   string   // see Route.Lengthy
 }
 
 // Get returns the route of a page or a file.
@@ -70,6 +71,12 @@ func (r Route) Forwardable() Route {
 func (r Route) Selectable(title string, plain ...string) Route {
 	r.selection = selectableForm{title: title, plain: plain}
 	return r.Forwardable()
+}
+
+// Lengthy declares that a selectable form carries out an act that can take minutes on each node. The browser then sees its progress.
+func (r Route) Lengthy(act string) Route {
+	r.selection.act = act
+	return r
 }
 
 // Unreviewed exempts a form from the review of consequences, for a reason. A loss is still refused until the user accepts its ID.

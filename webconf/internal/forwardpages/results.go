@@ -90,12 +90,15 @@ func resultsPage(c *base.Call) error {
 	if len(approved) > 0 {
 		v.Approved = base.FormAgain(run, approved)
 	}
-	if len(remaining) > 0 {
+	if len(remaining) > 0 && run.Ended() {
 		v.Again = base.FormAgain(run, remaining)
 	}
 
 	p := ResultsOf(run.Title, v)
-	p.Live = v.Asked
+	p.Live = v.Asked || !run.Ended()
+	if !run.Ended() {
+		p.Refresh = 3
+	}
 	return c.Show(p)
 }
 
@@ -158,7 +161,15 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	case forward.Skipped:
 		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}
 		row.Link = base.Crumb{}
-		say(guess.NotTried)
+		if len(r.Lines) == 0 {
+			say(guess.NotTried)
+		}
+	case forward.Running:
+		row.Mark = words.Mark{Tone: words.Mute, Icon: "wait", Word: "In progress"}
+		row.Link = base.Crumb{Text: "Show the steps on " + r.Node, Path: base.PathOn(s.Node, r.Node, "/jobs")}
+	case forward.Queued:
+		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not started yet"}
+		row.Link = base.Crumb{}
 	case forward.Unknown:
 		row.Mark = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}
 		row.Link = base.Crumb{Text: "Open audit log", Path: "/audit"}

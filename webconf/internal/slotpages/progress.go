@@ -20,7 +20,8 @@ func detach(c *base.Call, work func(context.Context) error) (job string, err err
 	return c.Member.Jobs.Detach(ctx, base.BriefJob, work)
 }
 
-// createOrDetach creates a slot like detach. A form for several nodes waits, because each builds on what the one before has created.
+// createOrDetach creates a slot like detach. A form for several nodes waits, because each builds on what the one before has created. Its
+// page of results shows the progress; see base.Route.Lengthy.
 func createOrDetach(c *base.Call, n slots.NewSlot) (job string, err error) {
 	member := c.Member
 	actor := c.Actor
