@@ -19,7 +19,8 @@ func slotRoutes() []base.Route {
 		base.Get("/slots", fsm.MayView, base.WithList("/slots", slotsPage)),
 		base.Get("/new-slot", fsm.MayManageSlots, newSlotPage).Forwardable(), // not below /slots/, where it could be a label
 		base.Post("/new-slot", fsm.MayManageSlots, newSlot).
-			Selectable("Create slot", "for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys"),
+			Selectable("Create slot", "for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys").
+			Lengthy("slot.create"),
 		base.Get("/add-slots", fsm.MayManageSlots, addSlotsPage).Forwardable(),
 		base.Post("/add-slots", fsm.MayManageSlots, addSlots).Forwardable().
 			Unreviewed("it creates several empty tokens, each in the mode that its slot has on the other nodes"),
