@@ -33,8 +33,8 @@ var refusals = map[string]refusal{
 
 	// Exports.
 	"export-open":   {Conflict, "slot %q already has an export for this recipient, as %q: close that first"},
-	"export-closed": {Conflict, "no export of the key %q from slot %q is open: a security officer can open one"},
-	"export-other":  {Conflict, "the export of the key %q from slot %q is open only for another recipient: a security officer can open one for this one"},
+	"export-closed": {Conflict, "the key %q in slot %q has no open export: a security officer can open one"},
+	"export-other":  {Conflict, "the key %q in slot %q has an open export, but not for this recipient: a security officer can open one"},
 	"export-adopt":  {Conflict, "only a node that is restoring keys of slot %q can add the records of their exports"},
 	"no-export":     {NotFound, "slot %q has no export for the recipient %q, and no request for one"},
 	"export-alone": {Conflict,
