@@ -69,7 +69,7 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 	}
 	older = older[from:]
 	recent = Between(recent, time.Time{}, until)
-	for len(recent) == 0 && len(older) > 0 && older[len(older)-1].Oldest.After(until) {
+	for len(recent) == 0 && len(older) > 0 && older[len(older)-1].after(until) {
 		older = older[:len(older)-1]
 	}
 	return older, recent

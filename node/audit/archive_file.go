@@ -30,6 +30,13 @@ type File struct {
 	Newest time.Time `json:"newest"` // the latest time in it
 	Size   int64     `json:"size"`   // in bytes
 	SHA256 string    `json:"sha256"` // of the file
+
+	OldestUse time.Time `json:"oldest_use,omitzero"` // the earliest use of a key that it records, if that is before Oldest
+}
+
+// after reports whether all entries of the file, and all uses that they record, are later than t.
+func (f File) after(t time.Time) bool {
+	return f.Oldest.After(t) && (f.OldestUse.IsZero() || f.OldestUse.After(t))
 }
 
 // FileSuffix ends the name of each file of an archive.
@@ -111,6 +118,11 @@ func (a *Archive) inspect(s *fsm.State, content []byte) (File, error) {
 	hash := p.entries[len(p.entries)-1].Hash
 	f := File{Name: a.nameOf(v.Last, hash), First: v.First, Last: v.Last, Before: p.before, Hash: hash, Size: int64(len(content)), SHA256: digest(content)}
 	f.Oldest, f.Newest = timeRange(p.entries)
+	for _, e := range p.entries {
+		if used := fsm.UseTime(e); f.after(used) {
+			f.OldestUse = used
+		}
+	}
 	return f, nil
 }
 

@@ -215,6 +215,31 @@ func TestArchiveExport(t *testing.T) {
 }
 
 // Old files have signatures of nodes and owners that are gone, and the state may have one that is not valid.
+// A node without a majority delivers its records later. An export up to some time still has all uses up to then.
+func TestExportHasLateRecords(t *testing.T) {
+	t.Parallel()
+	at := func(seq uint64) time.Time { return trailEpoch.Add(time.Duration(seq-1) * time.Second) }
+	for name, late := range map[string]uint64{"in the same file": 9, "in a later file": 35, "in the state": 62} {
+		t.Run(name, func(t *testing.T) {
+			w := newSignedTrail(t, 65)
+			record := &w.state.Audit[late-1]
+			record.Act = fsm.ActUse
+			record.Detail = "signatures at " + at(6).UTC().Format(time.RFC3339) + " with key web by ecdsa"
+			w.chain()
+			w.state.Checkpoints = nil
+			n := newArchivist(t, w, "node1")
+			calm(t, n.follow(1, 65))
+			n.restart()
+
+			for until, last := range map[uint64]uint64{4: 4, 7: late, 64: 64} {
+				if v := n.exported(at(3), at(until)); v.First != 3 || v.Last != last {
+					t.Errorf("until entry %d: exported %d to %d, want 3 to %d", until, v.First, v.Last, last)
+				}
+			}
+		})
+	}
+}
+
 func TestArchiveSigners(t *testing.T) {
 	t.Parallel()
 	w := newSignedTrail(t, 65)

@@ -104,17 +104,26 @@ func (w *lineWriter) write(l line) error {
 }
 
 // Between returns the entries from the first that is not before since to the last that is not after until.
-// The result has no gaps, even if the clocks of the leaders disagreed.
+// The result has no gaps, even if the clocks of the leaders disagreed. It extends to the last record of a use up to until, which reaches
+// the log later if its node had no majority.
 func Between(audit []fsm.Entry, since, until time.Time) []fsm.Entry {
 	from := slices.IndexFunc(audit, func(e fsm.Entry) bool { return !e.Time.Before(since) })
 	if from < 0 {
 		return nil
 	}
 	to := len(audit)
-	for !until.IsZero() && to > from && audit[to-1].Time.After(until) {
+	for !until.IsZero() && to > from && earliestTime(audit[to-1]).After(until) {
 		to--
 	}
 	return audit[from:to]
+}
+
+// earliestTime returns the time of an entry, or that of the use which it records if that is earlier.
+func earliestTime(e fsm.Entry) time.Time {
+	if used := fsm.UseTime(e); used.Before(e.Time) {
+		return used
+	}
+	return e.Time
 }
 
 // Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity

@@ -27,7 +27,9 @@ func auditExport(a *base.App) *cobra.Command {
 		Long: `Export the audit log to a file: JSON lines with the entries and the signatures of the nodes.
 "keyferry audit verify" checks it on any machine, without a daemon. It includes the old entries
 in the files of this node, and is refused if some are missing. The export is recorded in the audit
-log.`,
+log.
+
+If a node has delivered the record of a use late, the export continues past --until up to that entry.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			from, err := audit.ParseMoment(since, false)
