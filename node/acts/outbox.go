@@ -60,6 +60,7 @@ func outboxKey(seq uint64) string { return fmt.Sprintf("%020d", seq) }
 
 // Flush replicates the outbox whenever there is a quorum, and ends acts of this node that are still open.
 func (a *Recorder) Flush(ctx context.Context) {
+	defer a.keepWrongSecrets()
 	for {
 		s, changed := a.h.Cluster.Watch()
 		if a.h.Cluster.Status().Quorum && s.Cluster.ID != "" {

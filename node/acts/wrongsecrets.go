@@ -3,6 +3,8 @@ package acts
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,28 +66,70 @@ func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, cou
 
 	if g.omitted, g.last = g.omitted+1, w; g.omitted == 1 {
 		time.AfterFunc(wrongSecretPeriod, func() {
-			l.mu.Lock()
-			last := g.last
-			count := g.omitted
-			g.omitted = 0
-			l.mu.Unlock()
-			summarize(last, count)
+			l.report(g, summarize)
 		})
 	}
 
 	return false
 }
 
+// report calls summarize if there are attempts that have not been reported.
+func (l *wrongSecrets) report(g *guesses, summarize func(last WrongSecret, count int)) {
+	l.mu.Lock()
+	last := g.last
+	count := g.omitted
+	g.omitted = 0
+	l.mu.Unlock()
+
+	if count > 0 {
+		summarize(last, count)
+	}
+}
+
+// reportAll calls report for each actor and kind of secret, without waiting for the end of its period.
+func (l *wrongSecrets) reportAll(summarize func(last WrongSecret, count int)) {
+	l.mu.Lock()
+	all := slices.Collect(maps.Values(l.by))
+	l.mu.Unlock()
+
+	for _, g := range all {
+		l.report(g, summarize)
+	}
+}
+
+// summary stands for count attempts, of which w is the last.
+func (w WrongSecret) summary(count int) WrongSecret {
+	w.Detail = fmt.Sprintf("%s within %.0f minutes; the last one: %s", Plural(count, "further attempt"), wrongSecretPeriod.Minutes(), w.Detail)
+	return w
+}
+
+// in returns the attempt in a form that all nodes of a cluster can record.
+func (w WrongSecret) in(s *fsm.State) WrongSecret {
+	if s.Protocol() < fsm.ProtocolWrongSecrets {
+		w.Detail = w.Act + ": " + w.Detail
+		w.Act = fsm.NoteLoginRefused
+	}
+	return w
+}
+
 // RecordWrongSecret writes an attempt to the audit log, or counts and delays it.
 func (a *Recorder) RecordWrongSecret(w WrongSecret) {
-	if !a.wrong.admit(w, func(last WrongSecret, count int) {
-		last.Detail = fmt.Sprintf("%s within %.0f minutes; the last one: %s", Plural(count, "further attempt"), wrongSecretPeriod.Minutes(), last.Detail)
-		a.noteWrongSecret(last)
-	}) {
+	admitted := a.wrong.admit(w, func(last WrongSecret, count int) { a.noteWrongSecret(last.summary(count)) })
+	if !admitted {
 		time.Sleep(wrongSecretDelay)
 		return
 	}
 	a.noteWrongSecret(w)
+}
+
+// keepWrongSecrets puts the counts that are only in memory into the outbox when the node stops. Its next start delivers them.
+func (a *Recorder) keepWrongSecrets() {
+	a.wrong.reportAll(func(last WrongSecret, count int) {
+		w := last.summary(count).in(a.h.State())
+		detail := "at " + time.Now().UTC().Format(time.RFC3339) + ", when the node stopped; " + w.Detail
+		note := &fsm.RecordNote{Actor: w.Actor, Act: w.Act, Object: Line(w.Object), Result: fsm.Refused, Detail: Line(detail)}
+		_ = a.enqueue(outboxRecord{Note: note, Actor: a.h.Self()}) // it logs a failure
+	})
 }
 
 // RefuseCardAnswer records why the answer of a smart card was not accepted, and returns that as a refusal.
@@ -98,9 +142,7 @@ func (a *Recorder) RefuseCardAnswer(actor fsm.Actor, why error) error {
 func (a *Recorder) noteWrongSecret(w WrongSecret) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if a.h.State().Protocol() < fsm.ProtocolWrongSecrets {
-		w.Act, w.Detail = fsm.NoteLoginRefused, w.Act+": "+w.Detail
-	}
+	w = w.in(a.h.State())
 	if err := a.Note(ctx, w.Actor, w.Act, w.Object, fsm.Refused, w.Detail); err != nil {
 		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
 	}

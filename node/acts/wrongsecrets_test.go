@@ -28,5 +28,10 @@ func TestWrongSecretsAreLimited(t *testing.T) {
 		if count := <-summaries; entries != wrongSecretEntries || entries+count != 1000 || len(summaries) > 0 {
 			t.Errorf("%d entries, then a count of %d and %d more", entries, count, len(summaries))
 		}
+
+		limit.reportAll(summarize)
+		if len(summaries) > 0 {
+			t.Error("a stop repeats a count")
+		}
 	})
 }
