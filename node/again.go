@@ -23,6 +23,10 @@ func (m *Member) Leave() error {
 
 // LeaveAs is Leave for a request. If a key would have no copy and no backup without this node's history, ctx must have the ID of that loss.
 func (m *Member) LeaveAs(ctx context.Context, actor fsm.Actor) error {
+	if m.Removed().IsZero() && m.Apart() != nil {
+		return acts.Refuse("node %s still has a majority, in one of two clusters. To give that one up, stop the daemon of each of its nodes, "+
+			`and run "keyferry repair --two-clusters" there`, m.Name())
+	}
 	if m.Removed().IsZero() {
 		return acts.Refuse("node %s is a member of cluster %q: remove it on another node first", m.Name(), m.State().Cluster.Name)
 	}

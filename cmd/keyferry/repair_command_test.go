@@ -58,3 +58,26 @@ func TestRepairOfTheOnlyNode(t *testing.T) {
 		return strings.Contains(out, "root")
 	})
 }
+
+// A node that gives way to another cluster starts as a new one, and still opens its generated slots.
+func TestRepairForTwoClusters(t *testing.T) {
+	t.Parallel()
+	n := newLoneNode(t)
+	n.start()
+	n.must("", "init")
+	n.must("", "slots", "create", "ca", "--mode", "generated")
+	n.must("", "keys", "create", "ca", "--label", "root")
+	n.daemon.stop()
+
+	n.refuses("add --yes", "", "repair", "--config", n.conf, "--two-clusters")
+	if out := n.must("", "repair", "--config", n.conf, "--two-clusters", "--yes"); !strings.Contains(out, "new invitation") {
+		t.Error(out)
+	}
+
+	n.start()
+	n.must("", "init")
+	n.wait("the key is back", func() bool {
+		out, _ := n.keyferry("", "coverage", "--slot", "ca")
+		return strings.Contains(out, "root")
+	})
+}

@@ -19,13 +19,16 @@ const (
 	Damaged   Scope = iota // what Inspect has found
 	State                  // also the cluster's data, although it is readable
 	StartOver              // also the membership, so that the node starts as a new one
+	GiveWay                // the same for an intact member, because there are two clusters and the other one stays
 )
+
+const giveWayAdvice = `If a forced recovery has left two clusters and the other one stays, run "keyferry repair --two-clusters"`
 
 // A Plan is what a repair does.
 type Plan struct {
 	Move       []string // paths in the data directory, in this order
 	Rejoins    bool     // the next start takes the cluster's data from the other nodes
-	KeepsCodes bool     // with StartOver: the store and the node key stay
+	KeepsCodes bool     // with StartOver and GiveWay: the store and the node key stay
 
 	dir    string
 	change func(*store.Store) error // nil if the store stays as it is
@@ -38,17 +41,19 @@ func (r Report) Plan(scope Scope) (Plan, error) {
 	switch lost := r.Err(Lost); {
 	case r.InUse:
 		return p, fmt.Errorf("the daemon uses %s: stop it first", r.Dir)
-	case scope == StartOver && lost == nil && !r.rejoining && r.outside:
+	case scope >= StartOver && lost == nil && !r.rejoining && r.outside:
 		return p, errors.New(`this node belongs to no cluster, so it need not start over. Start the daemon, and run "keyferry init", "keyferry join" ` +
 			`or "keyferry cluster restore"`)
-	case scope == StartOver && lost == nil && !r.rejoining && r.removed:
+	case scope >= StartOver && lost == nil && !r.rejoining && r.removed:
 		return p, errors.New(`this node has lost nothing, and was removed from its cluster. Start the daemon, and run "keyferry cluster leave"`)
 	case scope == StartOver && lost == nil && !r.rejoining && r.Alone:
 		return p, errors.New("this node has lost nothing, and is the only one of its cluster. " +
-			`If the cluster was created by mistake and has no keys, start the daemon and run "keyferry cluster leave": the node then starts as a new one`)
+			`If the cluster was created by mistake and has no keys, start the daemon and run "keyferry cluster leave": the node then starts as a new one. ` +
+			giveWayAdvice)
 	case scope == StartOver && lost == nil && !r.rejoining:
-		return p, errors.New(`this node has lost nothing, so it need not start over. To take it out of its cluster, use "keyferry nodes remove" on another node`)
-	case scope == StartOver:
+		return p, errors.New("this node has lost nothing, so it need not start over. " +
+			`To take it out of its cluster, use "keyferry nodes remove" on another node. ` + giveWayAdvice)
+	case scope >= StartOver:
 		p.startOver(r.identityLost)
 		return p, nil
 	case lost != nil:

@@ -17,3 +17,19 @@ func TestAdviceInsteadOfStartingOver(t *testing.T) {
 		}
 	}
 }
+
+func TestGivingWayNeedsNoDamage(t *testing.T) {
+	for _, alone := range []bool{false, true} {
+		r := Report{Dir: t.TempDir(), Alone: alone}
+		if _, err := r.Plan(StartOver); err == nil || !strings.Contains(err.Error(), "--two-clusters") {
+			t.Errorf("alone %t: starting over gives %v", alone, err)
+		}
+		if p, err := r.Plan(GiveWay); err != nil || !p.KeepsCodes {
+			t.Errorf("alone %t: %+v, %v", alone, p, err)
+		}
+	}
+
+	if _, err := (Report{removed: true}).Plan(GiveWay); err == nil || !strings.Contains(err.Error(), "keyferry cluster leave") {
+		t.Errorf("a node that can leave: %v", err)
+	}
+}

@@ -84,8 +84,7 @@ var usualRemedies = map[*Kind]string{
 	slotClosed: "If the alert says that the HSM did not show the token, first check that the right HSM is connected. " +
 		`Enter the authentication code under Activation or with "keyferry slots activate". In shared mode, enough custodians must take part.`,
 	syslogFails: "The alert has the error. The entries wait on the disk until the server accepts them, [up to a limit](audit-log.md#syslog).",
-	twoClusters: "See [If there are two clusters](node-recovery.md#if-there-are-two-clusters). " +
-		"A data directory has the only authentication codes of its generated slots, so keep it as long as you need their keys.",
+	twoClusters: "See [If there are two clusters](node-recovery.md#if-there-are-two-clusters).",
 }
 
 func TestAlertReference(t *testing.T) {

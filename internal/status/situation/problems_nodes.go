@@ -56,8 +56,8 @@ func (v *Situation) quorumProblems() []Problem {
 		return []Problem{twoClusters.problem(v.Node, "").
 			withText("There are two clusters now: %s was forced to continue without %s, %s.", a.Node, v.Node, v.relative(a.Time)).
 			addRemedy("To keep %s, remove %s %s.", phrase{"this one", "the one with " + v.Node}, a.Node, v.here()).
-			addRemedy("To keep the other, stop the daemons on %s, move their data directories aside, and let the nodes join again. "+
-				"Keep those directories, because they have the only authentication codes of generated slots.",
+			addRemedy(`To keep the other, give up %s. On each node that you give up, stop the daemon, run "keyferry repair --two-clusters", `+
+				"and let the node join again.",
 				phrase{"this side", "the side of " + v.Node})}
 	}
 

@@ -14,7 +14,7 @@ import (
 // RepairCommand returns "keyferry repair".
 func RepairCommand(a *base.App) *cobra.Command {
 	var path string
-	var dryRun, state, startOver bool
+	var dryRun, yes, state, startOver, twoClusters bool
 	c := &cobra.Command{
 		Use:   "repair",
 		Short: "Set damaged files aside, so that this node takes its data from the others",
@@ -23,16 +23,22 @@ Nothing is deleted, and no token is touched. The next start takes the cluster's 
 nodes. Stop the daemon first, and run this command as root or as the daemon's user.
 
 No other node has node.db and node.key, or the data of a cluster of one node. For those, the command
-changes nothing, and says what is lost and what to do.`,
+changes nothing, and says what is lost and what to do.
+
+If a forced recovery has left two clusters, run it with --two-clusters on each node of the one that
+you give up. Those nodes keep their slots and stored codes, and can then join the other cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			scope := datadir.Damaged
-			if state {
+			switch {
+			case state:
 				scope = datadir.State
-			} else if startOver {
+			case startOver:
 				scope = datadir.StartOver
+			case twoClusters:
+				scope = datadir.GiveWay
 			}
-			return repair(a, path, scope, dryRun)
+			return repair(a, path, scope, dryRun, yes)
 		},
 	}
 
@@ -40,7 +46,9 @@ changes nothing, and says what is lost and what to do.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be done")
 	c.Flags().BoolVar(&state, "state", false, "set this node's copy of the cluster's data aside, even if it is readable")
 	c.Flags().BoolVar(&startOver, "start-over", false, "give up the membership of a node that cannot be repaired, so that it starts as a new one")
-	c.MarkFlagsMutuallyExclusive("state", "start-over")
+	c.Flags().BoolVar(&twoClusters, "two-clusters", false, "give up the membership of an intact node, because there are two clusters and the other one stays")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.MarkFlagsMutuallyExclusive("state", "start-over", "two-clusters")
 	return c
 }
 
@@ -51,7 +59,7 @@ type repairOutput struct {
 	DryRun    bool     `json:"dry_run,omitempty"`
 }
 
-func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
+func repair(a *base.App, path string, scope datadir.Scope, dryRun, yes bool) error {
 	if _, err := os.Stat(path); err != nil {
 		return err
 	}
@@ -85,6 +93,10 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
 		return nil
 	}
 
+	if err := confirmRepair(a, scope, yes); err != nil {
+		return err
+	}
+
 	aside, err := plan.Apply()
 	if err != nil {
 		return err
@@ -103,6 +115,22 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun bool) error {
 	return nil
 }
 
+// confirmRepair asks before a repair gives up data that may be intact.
+func confirmRepair(a *base.App, scope datadir.Scope, yes bool) error {
+	const ownChanges = "Any changes that only this node has are given up, including revocations. " +
+		`If an alert says that its data differs from that of the others, "keyferry cluster rejoin" shows those changes first.`
+	switch {
+	case scope == datadir.GiveWay:
+		return a.Confirm(yes, "This node gives up all changes of its cluster since the two have parted, "+
+			"including revocations, copies in escrow, key domains and the shares of custodians. Its tokens keep their keys.")
+	case scope == datadir.State && a.IsTerminal():
+		return a.Confirm(yes, ownChanges)
+	case scope == datadir.State:
+		fmt.Fprintln(a.Err, "Warning: "+ownChanges)
+	}
+	return nil
+}
+
 func printFindings(w io.Writer, r datadir.Report) {
 	if r.Err(datadir.Mended) == nil {
 		fmt.Fprintf(w, "No damage was found in %s.\n", r.Dir)
@@ -116,9 +144,12 @@ func afterRepair(scope datadir.Scope, p datadir.Plan) string {
 	const again = `If the cluster has other nodes, run "keyferry nodes replace" on one of them, and let this node join. ` +
 		`Otherwise restore a backup with "keyferry backup restore FILE --as ACCOUNT".`
 	switch {
+	case scope == datadir.GiveWay && p.KeepsCodes:
+		return "Start the daemon: it is a new node that keeps the authentication codes of its tokens. " +
+			"If the cluster that stays still lists it, remove it there. Then let it join with a new invitation."
 	case scope == datadir.StartOver && p.KeepsCodes:
 		return "Start the daemon: it is a new node that keeps the authentication codes of its tokens. " + again
-	case scope == datadir.StartOver:
+	case scope >= datadir.StartOver:
 		return "Start the daemon: it is a new node. " + again + " Before it joins, delete its token keyferry-admin; a restore uses that token."
 	case p.Rejoins:
 		return `Start the daemon: it takes the cluster's data from the other nodes. "keyferry status" shows when it has caught up.`
