@@ -66,6 +66,9 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return Missing, gone.elsewhere()
 	} else if d := k.Deletion; removed && d != nil && !d.Certs {
 		return Removed, d.String()
+	} else if removed && gone.Wiped {
+		return Removed, fmt.Sprintf("the token of %s was found erased at %s, and the key is not copied back until somebody restores it there",
+			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	} else if removed {
 		return Removed, fmt.Sprintf("it was removed %s and is not copied back until somebody restores it there, or deletes it everywhere", gone.from())
 	}

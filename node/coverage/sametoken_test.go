@@ -72,6 +72,11 @@ func TestCoverageOfOneToken(t *testing.T) {
 			gone(s, "node2", moment.Add(-2*time.Second))
 		}, want: "missing removed present", alone: true, ways: "node1 cannot go as it is, node2 removed here",
 			says: "it was removed from the token that node1 and node2 see, at 2026-05-01 13:00:58 UTC"},
+		{name: "erased", held: "node3", do: func(s *fsm.State) {
+			gone(s, "node2", moment)
+			s.Keys["ca"]["node2"].Gone["f1"] = fsm.Gone{At: moment, Wiped: true}
+		}, want: "missing removed present", alone: true, ways: "node1 cannot go as it is, node2 removed here",
+			says: "the token of node2 was found erased at 2026-05-01 13:01:00 UTC"},
 		{name: "restored on one", held: "node3", do: func(s *fsm.State) {
 			gone(s, "node2", moment.Add(-time.Minute))
 			inv := s.Keys["ca"]["node1"]
