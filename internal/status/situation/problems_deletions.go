@@ -42,7 +42,7 @@ func (v *Situation) WaitingProblems() (list []Problem) {
 		list = append(list, keysUnreleased.problem("", "").withText("%s %s waiting to be released.", unreleased, words.Are(n)))
 	}
 	if n := removed.keys; n > 0 {
-		list = append(list, keysRemoved.problem("", "").
+		list = append(list, v.explainErasures(keysRemoved.problem("", "")).
 			withText("%s %s removed on a node, and %s still on others.", removed, inflect(n, "was", "were"), words.Are(n)))
 	}
 	return append(list, v.deletionProblems()...)
