@@ -168,6 +168,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if d.old != nil {
 		d.explainRenewal()
 	}
+	d.warnings = append(d.warnings, javaWarnings(d.cert)...)
 
 	d.record = acts.Act{Name: "certificate.issue", Detail: h.auditDetail(), Kinds: []string{h.kindWith(d.cert)}, Key: h.actKey()}
 	if !d.self {

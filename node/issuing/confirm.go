@@ -64,6 +64,10 @@ func (h tokenKey) review(chain []*certs.Certificate, consequences []string, cons
 			Text: sentence(describeFalseIssuer(c)) + " A node on which another key needs it keeps it.", Confirmed: consent.Confirm})
 	}
 
+	for _, warning := range javaWarnings(chain...) {
+		list = append(list, local.Consequence{Kind: local.Programs, Subject: "Java programs", Text: warning})
+	}
+
 	about := func(c *certs.Certificate) string {
 		return fmt.Sprintf("%s, issued by %s, valid until %s, SHA-256 %.16s.", c.Subject, c.Issuer, day(c.NotAfter), c.SHA256())
 	}

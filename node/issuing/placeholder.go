@@ -112,6 +112,7 @@ func (i *Issuing) checkPlaceholder(h tokenKey, o Order) error {
 // planPlaceholder describes a placeholder for a key. Nothing in its parts depends on the time, so that an approval holds the next day.
 func planPlaceholder(h tokenKey, c *certs.Certificate) Plan {
 	p := Plan{Subject: c.Subject.String(), Until: c.NotAfter, Parts: partsOf(c)}
+	p.Warnings = javaWarnings(c)
 	if len(h.chain) > 0 {
 		old := h.chain[0]
 		p.Parts = append(p.Parts, Part{Name: "Replaces", Values: []string{old.Subject.String(), "SHA-256 " + old.SHA256()}})
