@@ -384,6 +384,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		return acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 	}
 
+	showChosenHSM(ctx, mod, t)
 	if mod.Profile().OneToken != "" { // the module's only token keeps its label, so its address is known in advance
 		if err := s.checkUnused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
 			return err

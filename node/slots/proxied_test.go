@@ -1,0 +1,32 @@
+package slots
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/access/review/local"
+)
+
+func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
+	t.Parallel()
+	for _, several := range []bool{false, true} {
+		behind := []hsm.Config{hsmtest.SoftHSM(t, t.TempDir())}
+		if several {
+			behind = append(behind, hsmtest.NSS(t, t.TempDir()))
+		}
+
+		mod := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), behind...))
+		ctx, review := local.Collect(t.Context())
+		if err := new(Slots).resolveToken(ctx, mod, &seatRecord{}, NewSlot{Label: "ca"}); err != nil {
+			t.Fatal(err)
+		}
+
+		list, _ := review.Take()
+		named := len(list) == 1 && strings.Contains(list[0].Text, "empty slot: SoftHSM")
+		if named != several {
+			t.Errorf("several makers %t: %+v", several, list)
+		}
+	}
+}
