@@ -27,7 +27,8 @@ func (c *comparison) compareRecords() {
 		case was.InDoubt() && !is.InDoubt() && !is.Record: // a new enrollment code ends the doubt, even if the client stays closed
 			c.add(Next, subject, "Its uses of keys are not recorded. If they were in the history that was lost, switch the record on again.")
 		case is.Record && !was.Record:
-			c.add(Next, subject, "Each use of a key is recorded. A node refuses it after %d uses a day, and while it cannot store the record.",
+			c.add(Next, subject, "Each use of a key is recorded. A node refuses it after %d uses a day, and while it cannot store the record. "+
+				"The audit log gets the SHA-256 of each signature, which matters if the program derives secrets from its signatures.",
 				fsm.MaxClientRecords)
 			if existed && len(c.offline) > 0 { // as a warning, because nobody is shown a review that has only next steps
 				c.warn("A node that is cut off keeps serving the client without a record until it has caught up. Offline now: " +

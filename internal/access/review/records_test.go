@@ -28,6 +28,7 @@ func TestRecordThatEndsIsNamed(t *testing.T) {
 	}{
 		{"switched off", recorded, counted, "no longer recorded", ""},
 		{"switched on", counted, recorded, "", "after 1000 uses a day"},
+		{"what it reveals", counted, recorded, "", "derives secrets from its signatures"},
 		{"unchanged", recorded, recorded, "", ""},
 		{"created again", revoked, counted, "The earlier client with this name had a record", ""},
 		{"created for the first time", none, counted, "", ""},

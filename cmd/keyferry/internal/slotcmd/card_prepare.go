@@ -70,6 +70,7 @@ func checkNoToken(ctx context.Context, a *base.App, c reader.Card) error {
 		return cards.ErrAdminToken
 	}
 	if _, err := os.Stat(a.Socket); errors.Is(err, os.ErrNotExist) {
+		fmt.Fprintln(a.Err, `Only a node can tell whether this card is the token of a slot. If it is, stop here, and use "keyferry slots change-code".`)
 		return nil
 	}
 
