@@ -122,7 +122,7 @@ func (f *fleet) logins(b *testing.B, t *table) {
 func (f *fleet) pages(b *testing.B, t *table) {
 	d := f.daemons[0]
 	browser := f.browser(b, d)
-	for _, page := range []string{"/slots", "/coverage"} {
+	for _, page := range []string{"/slots", "/keys?view=nodes"} {
 		var l load
 		l.run(b, 8, round, func(int) error { return fetch(browser, d.console+page) })
 		t.add("page "+page+" with a session, 8 browsers", l.String(), "", "")

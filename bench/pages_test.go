@@ -66,7 +66,7 @@ func idleMemory(b *testing.B, t *table) {
 	f.idle(b, t)
 	d := f.daemons[1]
 	browser := f.browser(b, d)
-	for _, page := range []string{"/", "/coverage", "/slots", "/backups"} {
+	for _, page := range []string{"/", "/keys?view=nodes", "/slots", "/backups"} {
 		if err := fetch(browser, d.console+page); err != nil {
 			b.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func largePages(b *testing.B, t *table) {
 		*visitor       // with caches of its own, so that each page is the first after a change
 		changed, again []cost
 	}{
-		{path: "/", shows: largeSlot}, {path: "/keys", shows: "key 0001"}, {path: "/coverage", shows: largeSlot}, {path: "/certificates", shows: "key 0"},
+		{path: "/", shows: largeSlot}, {path: "/keys", shows: "key 0001"}, {path: "/keys?view=nodes", shows: largeSlot}, {path: "/certificates", shows: "key 0"},
 		{path: "/search?q=key+012", shows: "key 0123"}, {name: "of a key", path: paths.Key(largeSlot, list[1].Key.Fingerprint), shows: "key 0001"},
 		{path: "/slots", shows: largeSlot}, {path: "/backups", shows: "ackups"},
 	}

@@ -243,7 +243,7 @@ func TestBackupsByPages(t *testing.T) {
 	b.follow(b.post("/backups/accounts", "account", "bob")).wants(t, http.StatusOK, "bob enabled", "No account is disabled")
 	b.get("/audit").wants(t, http.StatusOK, "Cluster restored from a backup")
 	for _, path := range []string{
-		"/slots", "/coverage", "/activate", "/cluster", "/identity", "/hsm", "/restart", "/custody", "/sync", "/applications", "/people", "/backups",
+		"/slots", "/keys?view=nodes", "/slots?open=activation", "/cluster", "/identity", "/hsm", "/sync", "/applications", "/people", "/backups",
 	} {
 		b.get(path).wants(t, http.StatusOK)
 	}

@@ -125,7 +125,7 @@ func TestCoverageFiles(t *testing.T) {
 		if err := json.NewDecoder(bytes.NewReader([]byte(r.body))).Decode(&list); err != nil || list == nil || len(list) != want || !strings.HasPrefix(r.header.Get("Content-Disposition"), "attachment") {
 			t.Errorf("%s: JSON %s, %v", query, r.body, err)
 		}
-		if page := b.get("/coverage" + query); strings.Count(page.body, `<th scope="row">`) != want || page.status != http.StatusOK {
+		if page := b.follow(b.get("/coverage" + query)); strings.Count(page.body, `<th scope="row">`) != want || page.status != http.StatusOK {
 			t.Errorf("%s: the page shows %d keys", query, strings.Count(page.body, `<th scope="row">`))
 		}
 	}
@@ -139,7 +139,7 @@ func TestCoverageFiles(t *testing.T) {
 		t.Errorf("by the API: %+v", list)
 	}
 	s.refused(s.send(get, "/coverage?slot=nowhere", "", nil), http.StatusNotFound, "not_found")
-	s.refused(s.send(get, "/coverage?node=node9", "", nil), http.StatusNotFound, "not_found")
+	s.refused(s.send(get, "/keys?view=nodes&node=node9", "", nil), http.StatusNotFound, "not_found")
 	s.refused(s.send(get, "/coverage?show=x", "", nil), http.StatusBadRequest, "invalid")
 	keyDetails(t, a, b, s, token)
 }
@@ -194,11 +194,11 @@ func TestAloneProblems(t *testing.T) {
 		v.Coverage[i].Holders, v.Coverage[i].Alone = []string{"node1"}, true
 	}
 	list := v.Problems()
-	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Text != "5 keys exist only on node1." || !strings.HasPrefix(list[0].Remedy, "key-001, key-002, key-003 and 2 more.") || list[0].Path != "/coverage?node=node1&show=alone" {
+	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Text != "5 keys exist only on node1." || !strings.HasPrefix(list[0].Remedy, "key-001, key-002, key-003 and 2 more.") || list[0].Path != "/keys?view=nodes&node=node1&show=alone" {
 		t.Errorf("%+v", list)
 	}
 	v.Coverage[4].Holders = []string{"node2"}
-	if list = v.Problems(); len(list) != 1 || list[0].Text != "5 keys exist on one node only: 4 on node1 and 1 on node2." || list[0].Path != "/coverage?show=alone" {
+	if list = v.Problems(); len(list) != 1 || list[0].Text != "5 keys exist on one node only: 4 on node1 and 1 on node2." || list[0].Path != "/keys?view=nodes&show=alone" {
 		t.Errorf("%+v", list)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A listener reads a stream of events, as a page does.
@@ -95,7 +96,7 @@ func TestCoverageEvents(t *testing.T) {
 	sessionOf := func() time.Time { return a.web.console.Sessions.Sessions(testAccount)[0].Seen }
 	other.get("/")
 	last = sessionOf()
-	other.get("/coverage", "Keyferry-Live", "1").wants(t, http.StatusOK)
+	other.get(paths.KeysByNode, "Keyferry-Live", "1").wants(t, http.StatusOK)
 	if now := sessionOf(); !now.Equal(last) {
 		t.Error("a page that keeps itself up to date keeps its session from ending")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 const testPassphrase = "a passphrase to share"
@@ -62,7 +63,7 @@ func TestCustodianForms(t *testing.T) {
 	refused("/slots/CA/prepare", "has no custodians", "code", testCode)
 	b.get("/slots/nowhere/custody").wants(t, http.StatusNotFound, "no slot")
 
-	b.get("/activate").wants(t, http.StatusOK, "No slot needs activation")
+	b.get(paths.Activation).wants(t, http.StatusOK, "No slot needs activation")
 	refused("/activate", "Enter an authentication code, or your custodian passphrase")
 	refused("/activate", "is not closed on any", slotpages.CodeField("CA", ""), testCode)
 	refused("/activate", "here is no slot", slotpages.CodeField(pagetest.Evil, ""), testCode)
@@ -71,13 +72,13 @@ func TestCustodianForms(t *testing.T) {
 	if err := a.Slots.Deactivate(t.Context(), root, "CA"); err != nil {
 		t.Fatal(err)
 	}
-	b.get("/activate").wants(t, http.StatusOK, "Authentication code of CA")
+	b.get(paths.Activation).wants(t, http.StatusOK, "Authentication code of CA")
 	a.slot(t, "tls", fsm.Generated)
 	auditor, other := a.colleague(t, "dora", fsm.RoleGrant{Role: fsm.Auditor}), a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.CryptoUser, Slots: []string{"tls"}})
-	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
+	auditor.get(paths.Activation).wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
 	auditor.get(custody).wants(t, http.StatusOK, "Only a security officer can set or change custodians")
-	other.get("/activate").wants(t, http.StatusOK, "You do not have a role for this slot")
-	for path, r := range map[string]reply{"/activate": auditor.get("/activate"), custody: auditor.get(custody)} {
+	other.get(paths.Activation).wants(t, http.StatusOK, "You do not have a role for this slot")
+	for path, r := range map[string]reply{"/activate": auditor.get(paths.Activation), custody: auditor.get(custody)} {
 		if strings.Contains(r.body, `action="`+path) {
 			t.Errorf("%s offers an auditor a form", path)
 		}

@@ -31,7 +31,7 @@ func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	ordered.Data = data
 	list = append(list, ordered)
 	for _, all := range [][]fsm.Destruction{{d, {Slot: "b", Key: fsm.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
-		list = append(list, keypages.NewDestroyedPage(listing.Request{}, all))
+		list = append(list, keypages.NewDestroyedPage(v, keypages.KeyRequest{}, all))
 	}
 	gone := fsm.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
 	absent := restore.AbsentKey{Slot: text, Key: k.Key, Why: text, Problem: text}
@@ -76,13 +76,13 @@ func TestDestroyKey(t *testing.T) {
 	if len(a.State().Destroyed) > 0 {
 		t.Fatal("a key was destroyed without its name")
 	}
-	alice.get("/coverage/destroyed").wants(t, http.StatusOK, "No keys have been destroyed everywhere")
+	alice.get(paths.DestroyedKeys).wants(t, http.StatusOK, "No keys have been destroyed everywhere")
 	alice.post(paths.Destroy("ca", one), "name", "ca-1", "reason", "it was a try").wants(t, http.StatusSeeOther)
 	eventually(t, "node1 has destroyed it", func() bool {
 		d, _ := a.State().Destruction("ca", one)
 		return d.Open() == 0 && find("ca-1") == ""
 	})
-	alice.get("/coverage/destroyed").wants(t, http.StatusOK, "ca-1", "it was a try", "Destroyed")
+	alice.get(paths.DestroyedKeys).wants(t, http.StatusOK, "ca-1", "it was a try", "Destroyed")
 
 	c := newSocket(t, a.web)
 	order := func(label string) reply {

@@ -175,7 +175,7 @@ func TestRefusedForms(t *testing.T) {
 	one, other := conflictOf(t, a, "conflict")
 	pages := []string{"/new-slot?for=servers", alertpages.NewRecipientPath + "?kind=mail", // the crawl opens only one page of each kind
 		paths.CRL("mine", ca), paths.CRL("mine", ca) + "/revoke", paths.Certificate("mine", ca) + "?do=certify",
-		paths.Conflict("mine", one, other), "/sync?slot=mine", "/coverage?slot=mine"}
+		paths.Conflict("mine", one, other), "/sync?slot=mine", "/keys?view=nodes&slot=mine"}
 	offers, _ := b.crawl(t, testAccount, a.web)
 	for _, o := range offers {
 		pages = append(pages, o.from)

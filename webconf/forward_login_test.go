@@ -158,7 +158,7 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	}
 
 	eventually(t, "all tokens are known to be closed", func() bool {
-		return strings.Contains(o.alice.get("/activate").text(), "Tried on node1, node2 and node3 in turn")
+		return strings.Contains(o.alice.get(paths.Activation).text(), "Tried on node1, node2 and node3 in turn")
 	})
 
 	started := o.alice.post("/activate", slotpages.CodeField("payments", ""), "a typing error")

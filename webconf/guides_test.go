@@ -60,11 +60,9 @@ var frameScript = regexp.MustCompile(`<script src="/static/[^"]+" defer></script
 // TestLinksToGuides reads the sources, because no fixture reaches every branch that links to a guide.
 func TestLinksToGuides(t *testing.T) {
 	t.Parallel()
-	for _, s := range append(slices.Clip(base.Menu), base.Section{Tabs: base.HeaderTabs}) {
-		for _, tab := range s.Tabs {
-			if err := checkGuide(tab.Guide); err != nil && tab.Guide != "" {
-				t.Errorf("tab %s: %v", tab.Text, err)
-			}
+	for _, tab := range base.AllTabs() {
+		if err := checkGuide(tab.Guide); err != nil && tab.Guide != "" {
+			t.Errorf("tab %s: %v", tab.Text, err)
 		}
 	}
 

@@ -92,7 +92,7 @@ func TestDeletionByPages(t *testing.T) {
 	remove()
 	b.get("/alerts").wants(t, http.StatusOK, "1 key in slot Zones was deleted on one node. The other nodes will delete them, too")
 	b.get(paths.Key("Zones", old)).wants(t, http.StatusOK, "deleted on node1", "Keep key")
-	b.get("/coverage").wants(t, http.StatusOK, "deleted in")
+	b.get(paths.KeysByNode).wants(t, http.StatusOK, "deleted in")
 	waits := b.get(paths.Waiting)
 	waits.wants(t, http.StatusOK, "Deleted on one node: slot Zones", "node2 deletes it")
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(waits.body)[1]
@@ -117,7 +117,7 @@ func TestDeletionByPages(t *testing.T) {
 	remove()
 	approved(b.post("/sync/follow", "slot", "Zones", "key", old))
 	eventually(t, "node2 has followed", func() bool { return !a.State().Keys["Zones"]["node2"].List().Has(old) })
-	b.get("/coverage/destroyed").wants(t, http.StatusOK, "on node1 by another program")
+	b.get(paths.DestroyedKeys).wants(t, http.StatusOK, "on node1 by another program")
 }
 
 // markOf is the label of Keyferry's own key on a token.

@@ -33,11 +33,16 @@ import (
 // asking is the request for a page of a list.
 func asking(f situation.KeyFilter, sort string, number int) keypages.KeyRequest {
 	list, _ := listing.Parse("/keys", url.Values{"sort": {sort}, "page": {fmt.Sprint(number)}})
-	return keypages.KeyRequest{Path: "/keys", Filter: f, Sort: sort, List: list, May: pagetest.MayAll}
+	return keypages.KeyRequest{Filter: f, Sort: sort, List: list, May: pagetest.MayAll}
+}
+
+func byNode(r keypages.KeyRequest) keypages.KeyRequest {
+	r.ByNode = true
+	return r
 }
 
 func matrixOf(v *situation.Situation) base.Page {
-	return keypages.NewCoveragePage(v, asking(situation.KeyFilter{}, "", 1))
+	return keypages.NewKeysPage(v, byNode(asking(situation.KeyFilter{}, "", 1)))
 }
 
 // keyListPages are the lists of keys and certificates, and the search.
@@ -52,8 +57,8 @@ func keyListPages(v *situation.Situation, text string) (list []base.Page) {
 	list = []base.Page{
 		keypages.NewKeysPage(v, all),
 		keypages.NewKeysPage(v, none),
-		keypages.NewCoveragePage(v, all),
-		keypages.NewCoveragePage(v, none),
+		keypages.NewKeysPage(v, byNode(all)),
+		keypages.NewKeysPage(v, byNode(none)),
 		certpages.NewCertificatesPage(v, certpages.CertificatesRequest{}),
 		certpages.NewCertificatesPage(v, certpages.CertificatesRequest{Filter: register.Filter{Text: text, Days: 12}}),
 		keylessPage(v, text, 2),
@@ -89,7 +94,7 @@ func TestKeyList(t *testing.T) {
 		{text("pkcs11:token=Slot03;object=key%2D003;id=%C0%FF%EE%02?pin-value=1234"), "", 1, 1, 1, "key-003"},
 		{text("pkcs11:object=key-003;id=%01"), "", 1, 0, 0, ""}, {text("nothing"), "", 1, 0, 0, ""}, {text(",,"), "", 1, 0, 0, ""},
 	} {
-		got := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable[keypages.KeyRow])
+		got := keypages.NewKeysPage(v, asking(c.filter, c.sort, c.page)).Data.(keypages.KeyTable)
 		first := ""
 		if len(got.Rows) > 0 {
 			first = got.Rows[0].Key.Label

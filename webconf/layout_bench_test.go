@@ -151,6 +151,6 @@ func BenchmarkPlannedPages(b *testing.B) {
 
 // plannedPages are the pages that are drawn, each with a text that only the model has.
 var plannedPages = []struct{ path, shows string }{
-	{"/", "Slot01"}, {"/keys", "key-0001"}, {"/coverage", "key-0001"}, {"/certificates", "key-0001"}, {"/search?q=key-012", "key-0123"},
+	{"/", "Slot01"}, {"/keys", "key-0001"}, {"/keys?view=nodes", "key-0001"}, {"/certificates", "key-0001"}, {"/search?q=key-012", "key-0123"},
 	{"/slots", "Slot02"}, {"/backups", "node10"}, {"/sync", "Slot02"},
 }

@@ -52,7 +52,7 @@ func TestPagesWhileComparing(t *testing.T) {
 		sessionCookies(t, a)}
 	const placeholder, banner = "<h2>Keys are being compared</h2>", `id="compared"`
 	key := paths.Key("demo", old.Coverage[0].Key.Fingerprint)
-	for _, path := range []string{"/", "/alerts", "/keys", "/coverage", "/certificates", "/search?q=first", "/slots", "/slots/demo", "/slots/demo/sync", "/sync",
+	for _, path := range []string{"/", "/alerts", "/keys", "/keys?view=nodes", "/certificates", "/search?q=first", "/slots", "/slots/demo", "/slots/demo/sync", "/sync",
 		"/backups", "/cluster", paths.Node("node1"), "/approvals", key} {
 		now = missing
 		if html := console.get(t, path); !strings.Contains(html, placeholder) || !strings.Contains(html, "data-poll") || strings.Contains(html, `class="ok"`) {
@@ -69,7 +69,7 @@ func TestPagesWhileComparing(t *testing.T) {
 	}
 
 	for _, now = range []*situation.Situation{missing, old} {
-		for _, path := range []string{"/activate", "/audit", "/hsm", "/account", "/slots/demo/deactivate", key + "/destroy"} {
+		for _, path := range []string{paths.Activation, "/audit", "/hsm", "/account", "/slots/demo/deactivate", key + "/destroy"} {
 			if html := console.get(t, path); strings.Contains(html, placeholder) || strings.Contains(html, banner) {
 				t.Errorf("%s needs no comparison:\n%s", path, html)
 			}

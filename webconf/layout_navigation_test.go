@@ -1,22 +1,26 @@
 package webconf
 
 import (
+	"net/http"
+	"net/url"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keypages"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestTabs: a tab is shown to exactly the people who may open it, and every page is below one.
 func TestTabs(t *testing.T) {
 	t.Parallel()
-	tabs := slices.Clone(base.HeaderTabs)
 	routes := consoleRoutes()
-	for _, s := range base.Menu {
-		tabs = append(tabs, s.Tabs...)
-	}
-
-	for _, tab := range tabs {
+	for _, tab := range base.AllTabs() {
 		if !slices.ContainsFunc(routes, func(r base.Route) bool { return r.Method == get && r.Path == tab.Path && r.Permission == tab.Needs }) {
 			t.Errorf("tab %s: no route %s with the permission %q", tab.Text, tab.Path, tab.Needs)
 		}
@@ -25,6 +29,156 @@ func TestTabs(t *testing.T) {
 	for _, p := range everyPage("one") {
 		if _, tab := base.LocateTab(p.Nav); tab.Path == "" && !slices.Contains([]string{"", "/removed", "/guides"}, p.Nav) {
 			t.Errorf("page %s is below %s, which is no tab", p.Name, p.Nav)
+		}
+	}
+}
+
+var (
+	navigationPart = regexp.MustCompile(`(?s)<nav class="(?:side|tabs|counters)".*?</nav>|<details class="menu personal">.*?</details>`)
+	linkTarget     = regexp.MustCompile(`<a href="([^"]+)"`)
+)
+
+// navigation returns the pages that the menu, the tabs and the header lead to.
+func (b *browser) navigation(t *testing.T) []string {
+	t.Helper()
+	pages := []string{"/"}
+	for i := 0; i < len(pages); i++ {
+		page := b.get(pages[i])
+		page.wants(t, http.StatusOK)
+		links := strings.Join(navigationPart.FindAllString(page.body, -1), "")
+		for _, link := range linkTarget.FindAllStringSubmatch(links, -1) {
+			if !slices.Contains(pages, link[1]) {
+				pages = append(pages, link[1])
+			}
+		}
+	}
+	return pages
+}
+
+// TestNavigation: a cluster shows few pages, and the tab of a feature once it is used.
+func TestNavigation(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 2)[0]
+	a.administrator(t)
+	a.slot(t, "CA", fsm.Generated)
+	b := a.loggedIn(t)
+
+	pages := b.navigation(t)
+	if len(pages) > 20 || !slices.Contains(pages, "/account") || !slices.Contains(pages, "/hsm") || slices.Contains(pages, "/identity") {
+		t.Errorf("the navigation has %d pages: %v", len(pages), pages)
+	}
+
+	ways := map[string]string{"/audit": "/jobs", paths.Alerts: paths.Notifications, paths.Backups: paths.Escrow, paths.Node("node1"): "/identity",
+		"/cluster/settings": "/identity", paths.Slot("CA"): paths.Slot("CA") + "/isolation"}
+	for from, to := range ways {
+		b.get(from).has(t, `href="`+to+`"`)
+	}
+	b.get(paths.Escrow).has(t, `aria-current="page">Escrow`)
+	b.get("/jobs").has(t, `<li><a href="/audit">Audit log</a></li>`)
+	if page := b.get(paths.Slot("CA")); strings.Contains(page.body, "<dt>Isolation") {
+		t.Error("a slot that is not isolated has a row for it")
+	}
+
+	root := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}
+	for _, change := range []fsm.Command{&fsm.SetTrust{Trusting: "node1", Trusted: "node2"}, &fsm.SetIsolation{Slot: "CA", Isolated: true}} {
+		if _, err := a.Cluster.Apply(t.Context(), change, root); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if pages := b.navigation(t); !slices.Contains(pages, "/identity") {
+		t.Errorf("trust is limited, and the navigation has %v", pages)
+	}
+	b.get(paths.Slot("CA")).has(t, "<dt>Isolation")
+}
+
+// TestFormerAddresses: the addresses of merged pages lead to the new places, with their filter, order and page.
+func TestFormerAddresses(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 2)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	for from, to := range map[string]string{
+		"/coverage": paths.KeysByNode,
+		"/coverage?show=gaps&node=node2&sort=-key&page=2": "/keys?node=node2&page=2&show=gaps&sort=-key&view=nodes",
+		"/coverage/destroyed?sort=time":                   "/keys?show=destroyed&sort=time",
+		"/activate":                                       paths.Activation,
+		"/custody?sort=node":                              "/slots?open=codes&sort=node#codes",
+		"/restart?page=2":                                 "/slots?open=restart&page=2#restart",
+		"/roles":                                          paths.Roles,
+	} {
+		for _, moved := range []reply{b.get(from), b.follow(b.get(paths.On("node2", from)))} {
+			if moved.location() != to {
+				t.Errorf("%s leads to %q, want %s", from, moved.location(), to)
+			}
+		}
+		page, _, _ := strings.Cut(to, "#")
+		b.get(page).wants(t, http.StatusOK)
+	}
+
+	if to := b.get("/coverage?text=" + url.QueryEscape("pkcs11:object=a?pin-value=4711")).location(); to == "" || strings.Contains(to, "4711") {
+		t.Errorf("a URI with a PIN leads to %q", to)
+	}
+}
+
+// TestActivationAmongSlots: the form is on the page of slots while a slot waits, and on request for one that is closed on purpose.
+func TestActivationAmongSlots(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "CA", fsm.Manual)
+	b := a.loggedIn(t)
+	b.post(paths.Slot("CA")+"/deactivate").wants(t, http.StatusSeeOther)
+
+	const form = `action="/activate"`
+	b.get(paths.Activation).has(t, form)
+	if page := b.get(paths.Slots); strings.Contains(page.body, form) || !strings.Contains(page.body, "data-poll") {
+		t.Errorf("a slot that is closed on purpose asks for its code:\n%s", page.body)
+	}
+
+	restarted := *a.web.console.Situations.Look(a.Member)
+	restarted.Slots = slices.Clone(restarted.Slots)
+	restarted.Slots[0].ClosedBy = ""
+	router := a.web.console.Router(consoleRoutes(), func(c *base.Call) error {
+		c.Situation = &restarted
+		return c.FromBrowser()
+	}, base.ErrorPage)
+	console := &directConsole{a, router, sessionCookies(t, a)}
+	for _, restarted.Comparing = range []bool{false, true} {
+		if html := console.get(t, paths.Slots); !strings.Contains(html, form) {
+			t.Errorf("a slot that waits has no form:\n%s", html)
+		}
+	}
+}
+
+// TestFoldedParts: the first steps are one line when most are done, and the settings of synchronization are folded until one is used.
+func TestFoldedParts(t *testing.T) {
+	t.Parallel()
+	files, err := base.NewStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	done := overview.Step{Title: "A slot", State: overview.Done}
+	open := overview.Step{Title: "A drill", State: overview.Open}
+	for want, steps := range map[string]overview.Steps{
+		"<p>1 of 3 done</p>":                          {done, open, open},
+		"2 of 3 done. Next: A drill</span></summary>": {done, open, done},
+	} {
+		page := base.Page{Name: "overview", Data: alertpages.OverviewView{Steps: steps}}
+		if drawn, err := views.RenderBlocks(page); err != nil || !strings.Contains(string(drawn.Content), want) {
+			t.Errorf("want %s: %v\n%s", want, err, drawn.Content)
+		}
+	}
+
+	var settings keypages.SlotSyncView
+	for _, settings.Policy.Most = range []int{0, 5} {
+		settings.Fields = keypages.PolicyForm(settings.Policy)
+		if used := settings.Policy.Most > 0; settings.Unfolded() != used {
+			t.Errorf("with a limit of %d, unfolded is %t", settings.Policy.Most, !used)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func loggedInPages(t *testing.T, a *appliance) {
 		}
 	}
 	for path, want := range map[string]int{"/nowhere": 404, "/slots/none": 404, "/jobs/none": 404, "/applications/none": 404, "/sync/packages/none": 404,
-		"/sync/receipts/x/y": 404, "/coverage/a/b": 404, "/cluster/nodes/none/identity.jwk": 404, "/audit?before=x": 400, "/coverage?page=-1": 400, "/static/x/none.css": 404} {
+		"/sync/receipts/x/y": 404, "/coverage/a/b": 404, "/cluster/nodes/none/identity.jwk": 404, "/audit?before=x": 400, "/keys?page=-1": 400, "/static/x/none.css": 404} {
 		b.get(path).wants(t, want)
 	}
 	b.do(http.MethodDelete, "/slots", nil).wants(t, http.StatusMethodNotAllowed)

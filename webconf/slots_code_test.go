@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // On a YubiHSM, the number of the key that a code begins with has a field of its own, wherever the code is asked for.
@@ -43,7 +44,7 @@ func TestNamedCode(t *testing.T) {
 	b.get("/slots/hard/mode").wants(t, http.StatusOK, "Number of the authentication key") // to have the node store it
 	b.follow(b.post("/slots/hard/deactivate")).wants(t, http.StatusOK, "has been deactivated")
 	b.get("/slots/hard/activate").wants(t, http.StatusOK, "Number of the authentication key")
-	b.get("/activate").wants(t, http.StatusOK, "Number of the authentication key for hard", "Password for hard")
+	b.get(paths.Activation).wants(t, http.StatusOK, "Number of the authentication key for hard", "Password for hard")
 	b.follow(b.post("/slots/hard/activate", "named-code", "key", "name-code", "0x0001", "code", password)).wants(t, http.StatusOK, "Slot hard is active on node1.")
 	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK,
 		"code of slot hard is now stored on node1")

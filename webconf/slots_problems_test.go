@@ -37,22 +37,22 @@ func TestClosedSlots(t *testing.T) {
 		{"on other nodes", "2 warn", func(v *situation.Situation) {
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot01", "node3", fsm.Manual, "")
-		}, []string{"bad: Slot Slot01 is closed on node2 and node3: waiting for its authentication code. /activate"}},
+		}, []string{"bad: Slot Slot01 is closed on node2 and node3: waiting for its authentication code. /slots?open=activation"}},
 		{"here alone", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "") },
 			[]string{"bad: Slot Slot01 is closed on node1: waiting for its authentication code. /slots/Slot01/activate"}},
 		{"several", "3 warn", func(v *situation.Situation) {
 			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot02", "node3", fsm.Manual, "")
-		}, []string{"bad: 2 slots are closed: Slot01 on node1 and node2; Slot02 on node3. /activate"}},
+		}, []string{"bad: 2 slots are closed: Slot01 on node1 and node2; Slot02 on node3. /slots?open=activation"}},
 		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "") },
-			[]string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /activate"}},
+			[]string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /slots?open=activation"}},
 		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna") },
-			[]string{"info: Slot Slot02 is closed on node2. /activate"}},
+			[]string{"info: Slot Slot02 is closed on node2. /slots?open=activation"}},
 		{"one of two on purpose", "2 warn", func(v *situation.Situation) {
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
 			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna")
-		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /activate", "info: Slot Slot02 is closed on node2. /activate"}},
+		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /slots?open=activation", "info: Slot Slot02 is closed on node2. /slots?open=activation"}},
 		{"no person can open it", "0 mute", func(v *situation.Situation) {
 			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Generated, "")
 		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02/token"}},

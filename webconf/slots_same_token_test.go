@@ -61,13 +61,13 @@ func TestOneToken(t *testing.T) {
 		says []string
 	}{
 		{matrixOf(v), []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "One copy on node1 and node2"}},
-		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
-		{base.Page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
+		{base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
+		{base.Page{Name: "key", Nav: "/keys", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
 		{conflict, []string{"so the key is also renamed there"}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
 		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by an authentication code that only node1 has"}},
 		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
-		{base.Page{Name: "key", Nav: "/coverage", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})},
+		{base.Page{Name: "key", Nav: "/keys", Data: keypages.NewKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})},
 			[]string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
 		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},
 		{slotToken(cloud, "Slot01", nil), []string{"and its HSM copies the keys itself"}},

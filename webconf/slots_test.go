@@ -32,8 +32,6 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 	list := []base.Page{
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmsOf(v, text)},
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmpages.NewHSMView(v, hsms.Overview{}, nil, false)},
-		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: nodepages.NewRestartView(v, listing.Request{})},
-		{Name: "custody", Title: "Custody", Nav: "/custody", Data: nodepages.NewCustodyView(v, listing.Request{})},
 		{
 			Name:  "protection",
 			Title: "Protection",
@@ -76,7 +74,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 	})
 
 	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}
-	all := slotpages.NewSlotsView(v, listing.Request{})
+	all := slotpages.NewSlotsView(v, "", listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
 		{
 			Slot:      text,
@@ -119,7 +117,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 }
 
 func slotList(v *situation.Situation) base.Page {
-	return base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})}
+	return base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, "", listing.Request{})}
 }
 
 func slotMain(v *situation.Situation, label string) base.Page {
@@ -173,7 +171,10 @@ func custodyPages(v *situation.Situation) []base.Page {
 		for _, f := range []*base.Form{base.NewForm("open", nil), failed("open", pagetest.Evil)} {
 			data := slotpages.NewActivateView(v, account)
 			data.Running = map[string]string{"nobody": "job1"}[account]
-			list = append(list, base.Page{Name: "activate", Title: "Activate slots", Nav: "/activate", Form: f, Data: data})
+			view := slotpages.NewSlotsView(v, "activation", listing.Request{})
+			view.Activation = &data
+			view.Uncounted = account == "nobody"
+			list = append(list, base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Form: f, Data: view})
 		}
 	}
 	return list

@@ -206,7 +206,7 @@ func (s *siege) browse(i int) {
 	c := s.client(fmt.Sprintf("127.0.1.%d", 1+i))
 	defer c.CloseIdleConnections()
 	s.pause(time.Duration(i) * 25 * time.Millisecond)
-	for _, page := 0, []string{"/", "/slots", "/coverage", "/people", "/cluster", "/audit"}; s.ctx.Err() == nil; i++ {
+	for _, page := 0, []string{"/", "/slots", "/keys?view=nodes", "/people", "/cluster", "/audit"}; s.ctx.Err() == nil; i++ {
 		r, err := s.do(s.ctx, c, http.MethodGet, page[i%len(page)], "", nil)
 		switch {
 		case s.ctx.Err() != nil:

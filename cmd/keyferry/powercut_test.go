@@ -73,7 +73,6 @@ func powerCut(all, t *testing.T, d *testDemo) {
 
 	a.login(d.Nodes[0].WebConf, d.Admin)
 	a.menu("Slots")
-	a.menu("Activation")
 	a.reloadUntil("Closed on node1, node2 and node3")
 	a.screenshot("power-1-closed")
 	a.do("enter the code", chromedp.SendKeys(chromedp.CSS(`main input[type=password][name^="code."]`), d.Slots[0].PIN, chromedp.NodeVisible))
@@ -149,7 +148,6 @@ func (b *tab) contribute(webconf string, p demoPerson) {
 	b.t.Helper()
 	b.login(webconf, demo.ReadyAdmin{User: p.name, Password: p.own()})
 	b.menu("Slots")
-	b.menu("Activation")
 	b.reloadUntil("of 2")
 	b.fill("passphrase", "passphrase of "+p.name)
 	b.send("Activate slots")

@@ -87,7 +87,7 @@ func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, r
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {
 		if needsConsent(n.ShareNeed) && !slices.Contains(requests, n.Request) {
-			none = acts.Refuse("only a change is waiting, which needs your consent: select \"I agree\" under Activation, or name it with --agree")
+			none = acts.Refuse("only a change is waiting, which needs your consent: select \"I agree\" under Slots, or name it with --agree")
 		}
 
 		for _, p := range splitsFor(s, n.node, n.ShareNeed, requests) {

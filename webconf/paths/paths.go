@@ -40,6 +40,24 @@ func Conflict(slot, fingerprint, other string) string {
 
 func Destroy(slot, fingerprint string) string { return Key(slot, fingerprint) + "/destroy" }
 
+// The list of keys, the same with a column for each node, and with the keys that were destroyed.
+const (
+	Keys          = "/keys"
+	KeysByNode    = Keys + "?view=nodes"
+	DestroyedKeys = Keys + "?show=destroyed"
+)
+
+// The list of slots, and the same page with one of its other parts open.
+const (
+	Slots           = "/slots"
+	Activation      = Slots + "?open=activation"
+	CodeHolders     = Slots + "?open=codes#codes"
+	RestartForecast = Slots + "?open=restart#restart"
+)
+
+// Roles is the list of people with the table of roles open.
+const Roles = "/people?open=roles#roles"
+
 const Alerts = "/alerts"
 
 const Approvals = "/approvals"

@@ -16,6 +16,7 @@ type Request struct {
 	query url.Values // such as a filter, which links keep
 	sort  string     // the key of a column, after a minus for descending order
 	page  int
+	id    string // of the element that links lead to; empty: the top of the page
 }
 
 // Parse reads the parameters "sort" and "page". Links lead to path, with the rest of the query.
@@ -31,6 +32,15 @@ func Parse(path string, query url.Values) (Request, error) {
 	return r, nil
 }
 
+// First returns the request for the first page in the given order. Links lead to path, with the query.
+func First(path string, query url.Values) Request { return Request{path: path, query: query} }
+
+// At returns the request with links that lead to the element with an ID, for a table further down on its page.
+func (r Request) At(id string) Request {
+	r.id = id
+	return r
+}
+
 func (r Request) link(sort string, page int) string {
 	q := url.Values{}
 	maps.Copy(q, r.query)
@@ -42,7 +52,12 @@ func (r Request) link(sort string, page int) string {
 	if page > 1 {
 		q.Set("page", strconv.Itoa(page))
 	}
-	return strings.TrimSuffix(r.path+"?"+q.Encode(), "?")
+
+	link := strings.TrimSuffix(r.path+"?"+q.Encode(), "?")
+	if r.id != "" {
+		link += "#" + r.id
+	}
+	return link
 }
 
 // A Column is one column of a table with rows of type T.

@@ -50,6 +50,17 @@ func (l Steps) Count(state StepState) (n int) {
 	return n
 }
 
+// MostlyTaken reports whether fewer than half of the steps are open.
+func (l Steps) MostlyTaken() bool { return 2*l.Count(Open) < len(l) }
+
+// Next returns the first step that is open, or the zero step.
+func (l Steps) Next() Step {
+	if i := slices.IndexFunc(l, func(s Step) bool { return s.State == Open }); i >= 0 {
+		return l[i]
+	}
+	return Step{}
+}
+
 // FirstSteps returns the first steps as an account sees them. It returns none if the state may be outdated, or while the checklist of a
 // restore takes their place.
 func (o Overview) FirstSteps(account string) Steps {

@@ -93,7 +93,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	for _, at := range order {
 		n := least[at]
 		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + slices.Compact(nodes[at]).String(),
-			For: "its custodians", Path: "/activate"}
+			For: "its custodians", Path: paths.Activation}
 		if w.Task == "" { // of a newer version
 			w.Task = "Give your share"
 		}

@@ -292,7 +292,7 @@ func keyAlerts(kind *Kind, state, name string, keys []*coverage.KeyCoverage) []A
 			addRemedy("Its page shows why and what to do.").withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
 	} else {
 		p = p.withText("%d keys are %s on %s.", len(keys), state, name).
-			addRemedy("The page of each key shows why and what to do.").withLink(KeyFilter{Show: ShowGaps, Node: name}.Path("/coverage"), "Show keys")
+			addRemedy("The page of each key shows why and what to do.").withLink(KeyFilter{Show: ShowGaps, Node: name}.Path(paths.KeysByNode), "Show keys")
 	}
 	return []Alert{{Severity: p.Severity, Causes: []Problem{p}}}
 }

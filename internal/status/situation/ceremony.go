@@ -139,7 +139,7 @@ func (v *Situation) activateStep(needed bool) CeremonyStep {
 			continue
 		case t.Mode == fsm.Shared:
 			line.Command = "keyferry slots contribute " + text.ShellWord(t.Label) + " --as ACCOUNT"
-			line.Path = "/activate"
+			line.Path = paths.Activation
 		default:
 			line.Command = "keyferry slots activate " + text.ShellWord(t.Label)
 			line.Path = paths.Slot(t.Label) + "/activate"

@@ -310,10 +310,14 @@ func (f KeyFilter) Query() url.Values {
 	return q
 }
 
-// Path returns the address of a page or a file with the filter.
+// Path returns the address of a page or a file with the filter. The page may have a query of its own.
 func (f KeyFilter) Path(page string) string {
-	if q := f.Query().Encode(); q != "" {
-		return page + "?" + q
+	q := f.Query().Encode()
+	switch {
+	case q == "":
+		return page
+	case strings.Contains(page, "?"):
+		return page + "&" + q
 	}
-	return page
+	return page + "?" + q
 }

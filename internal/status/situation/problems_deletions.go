@@ -167,7 +167,7 @@ func (v *Situation) WaitingNow(label string) int {
 	return 0
 }
 
-var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn, Plain: true, link: link{"/coverage/destroyed", "Show keys"},
+var destructionOpen = define(Kind{Code: "destruction_unfinished", severity: Warn, Plain: true, link: link{paths.DestroyedKeys, "Show keys"},
 	Says:   "Keys that were ordered to be destroyed are still on some nodes.",
 	remedy: "A node destroys its copy once its slot is active. Until the first one has done so, the order can be withdrawn.",
 	causes: destructionCauses})

@@ -29,7 +29,7 @@ func KeyName(k coverage.KeyName) string {
 // copyableGap reports whether some node lacks a key that can be copied, and the gap is not accepted.
 func copyableGap(k coverage.KeyCoverage) bool { return k.Lacks() && !k.Stays && k.Accepted == nil }
 
-var keysMissing = define(Kind{Code: "keys_missing", severity: Bad, Plain: true, link: link{"/coverage?show=gaps", "Show keys"},
+var keysMissing = define(Kind{Code: "keys_missing", severity: Bad, Plain: true, link: link{paths.KeysByNode + "&show=gaps", "Show keys"},
 	Says:    "Keys are missing on some nodes.",
 	visible: noHiddenGap, causes: missingKeyCauses})
 
@@ -228,7 +228,7 @@ func (v *Situation) incompleteProblems() []Problem {
 	case n > 1:
 		return []Problem{p.withText("%s are incomplete on some nodes.", words.Plural(n, "key")).
 			addRemedy("The page of each key shows what differs and what to do.").
-			withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
+			withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path(paths.KeysByNode), "Show keys")}
 	case n == 1:
 		k := keys[0]
 		nodes := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return k.Nodes[node] != coverage.Incomplete })
@@ -238,7 +238,7 @@ func (v *Situation) incompleteProblems() []Problem {
 
 	return []Problem{keysIncomplete.problem("", "").until(nextCopy, true).
 		withText("The new names or certificates of %s are being copied to other nodes.", words.Plural(v.Summary.Incomplete, "key")).
-		addRemedy("That usually takes a few seconds.").withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path("/coverage"), "Show keys")}
+		addRemedy("That usually takes a few seconds.").withLink(KeyFilter{Show: string(coverage.Incomplete)}.Path(paths.KeysByNode), "Show keys")}
 }
 
 // noHiddenDifference reports whether the nodes that cannot be queried had the same names and objects as the others.

@@ -43,7 +43,7 @@ func (v *Situation) AloneProblems() []Problem {
 		nodes = append(nodes[:maxNamed], words.Plural(len(nodes)-maxNamed, "more node"))
 	}
 	return []Problem{p.withText("%s exist on one %s only: %s.", words.Plural(len(all.Keys), "key"), holder, words.And(nodes)).
-		addRemedy("%s %s", all.Remedy(), scope).withLink(KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys")}
+		addRemedy("%s %s", all.Remedy(), scope).withLink(KeyFilter{Show: ShowAlone}.Path(paths.KeysByNode), "Show keys")}
 }
 
 // copyableLast reports whether a key has only one copy although it can be copied, and that is not accepted.
@@ -79,7 +79,7 @@ func (a AloneOnNode) where() string {
 
 // Path returns the page of these keys.
 func (a AloneOnNode) Path() string {
-	return KeyFilter{Show: ShowAlone, Node: a.Nodes[0]}.Path("/coverage")
+	return KeyFilter{Show: ShowAlone, Node: a.Nodes[0]}.Path(paths.KeysByNode)
 }
 
 // Sentence says how many keys have no second copy.
@@ -184,5 +184,5 @@ func (v *Situation) StuckProblems() []Problem {
 		return []Problem{p.withText("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)).
 			withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Decide")}
 	}
-	return []Problem{p.withText("%d keys cannot be copied to other nodes.", n).withLink(KeyFilter{Show: showStuck}.Path("/coverage"), "Show keys")}
+	return []Problem{p.withText("%d keys cannot be copied to other nodes.", n).withLink(KeyFilter{Show: showStuck}.Path(paths.KeysByNode), "Show keys")}
 }

@@ -77,7 +77,7 @@ var (
 		plural: "Slots are not working on {nodes}: {subjects}.",
 		remedy: "Applications on {node} cannot use these keys until the problem is fixed. " +
 			"If a token is permanently lost, remove its slot from the node on the slot’s page."})
-	slotClosed = define(Kind{Code: "slot_closed", severity: Bad, Plain: true, link: link{"/activate", "Activate"}, visible: slotOpen,
+	slotClosed = define(Kind{Code: "slot_closed", severity: Bad, Plain: true, link: link{paths.Activation, "Activate"}, visible: slotOpen,
 		Says:   "Slot {subject} is closed on {node}.",
 		plural: "Slots are closed on {nodes}: {subjects}."})
 )
@@ -177,14 +177,14 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 		p = p.withSeverity(Info).addRemedy("A root CA stays closed until it has to sign. No known program uses %s.", inflect(n, "this slot", "these slots"))
 	case first.Mode == fsm.Shared:
 		awaited = ": waiting for its custodians"
-		p = p.addRemedy("%s until enough custodians have taken part under Activation or with keyferry slots contribute --as ACCOUNT.", effect)
+		p = p.addRemedy("%s until enough custodians have taken part under Slots or with keyferry slots contribute --as ACCOUNT.", effect)
 	// The nodes store the codes of all these tokens, and each token is absent.
 	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !v.tokenAbsent(s) }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
 		awaited = ": waiting for its authentication code"
-		p = p.addRemedy("%s until somebody enters the %s under Activation or with keyferry slots activate LABEL --node all.", effect, inflect(n, "code", "codes"))
+		p = p.addRemedy("%s until somebody enters the %s under Slots or with keyferry slots activate LABEL --node all.", effect, inflect(n, "code", "codes"))
 	}
 
 	if names := v.waitingApps(seats); len(names) > 0 {
@@ -304,7 +304,7 @@ func (v *Situation) admissionProblems() (list []Problem) {
 			p := notAdmitted.problem(g.Node, label)
 			if g.Custodians {
 				p = p.withText("Slot %s on %s waits for its custodians.", label, g.Node).withLink(paths.Slot(label)+"/custody", "Show custodians").
-					addRemedy("It gets no keys until they have taken part under Activation, which gives the new token their shared code.")
+					addRemedy("It gets no keys until they have taken part under Slots, which gives the new token their shared code.")
 			} else {
 				p = p.withText("%s has not been admitted to slot %s yet.", g.Node, label).withLink(paths.Slot(label)+"#guests", "Show slot").
 					addRemedy("The keys of this slot are copied there only after a security officer has admitted the node, " +

@@ -147,7 +147,7 @@ func stepLink(s restoreflow.Step) base.Crumb {
 	if s.State == restoreflow.Failed || s.Need == restoreflow.Person || relocks {
 		return cmp.Or(map[restoreflow.Action]base.Crumb{
 			restoreflow.Create: {Text: "Create slot", Path: "/new-slot?label=" + url.QueryEscape(s.Slot)},
-			restoreflow.Share:  {Text: "Give shares", Path: "/activate"},
+			restoreflow.Share:  {Text: "Give shares", Path: paths.Activation},
 			restoreflow.Relock: {Text: "Show key domain", Path: paths.Domain(s.Slot)},
 			restoreflow.Join:   {Text: "Show key domain", Path: paths.Domain(s.Slot)},
 			restoreflow.Import: {Text: "Choose a backup", Path: base.RestoreKeysPath},

@@ -22,22 +22,18 @@ type tab struct {
 	Needs      fsm.Permission // of its route
 }
 
-// Menu is the table of the sections and their tabs.
+// Menu is the table of the sections and their tabs. Some tabs are shown only once they are used: see inUse.
 var Menu = []Section{
 	{"Overview", "status", []tab{
 		{"Overview", "/", "overview", "console", fsm.MayView},
 	}},
 	{"Keys", "key", []tab{
-		{"All keys", "/keys", "keys", "keys-and-certificates", fsm.MayView},
-		{"Coverage", "/coverage", "coverage", "key-coverage", fsm.MayView},
+		{"Keys", paths.Keys, "keys", "keys-and-certificates", fsm.MayView},
 		{"Certificates", "/certificates", "certificates", "renew-a-certificate", fsm.MayView},
 		{"Synchronization", "/sync", "sync", "synchronize-keys", fsm.MayView},
-		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates#destroy-a-key", fsm.MayView},
 	}},
 	{"Slots", "slots", []tab{
-		{"Slots", "/slots", "slots", "slots-and-codes", fsm.MayView},
-		{"Activation", "/activate", "activate", "after-a-power-cut", fsm.MayView},
-		{"Code holders", "/custody", "custody", "m-of-n", fsm.MayView},
+		{"Slots", paths.Slots, "slots", "slots-and-codes", fsm.MayView},
 	}},
 	{"Programs", "apps", []tab{
 		{"Programs", ProgramsPath, "programs", "applications", fsm.MayView},
@@ -53,13 +49,10 @@ var Menu = []Section{
 		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", fsm.MayView},
 		{"HSMs", "/hsm", "hsm", "which-hsms", fsm.MayView},
 		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", fsm.MayView},
-		{"Restart forecast", "/restart", "restart", "after-a-power-cut", fsm.MayView},
-		{"Notifications", paths.Notifications, "notifications", "notifications", fsm.MayView},
 		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", fsm.MayView},
 	}},
 	{"Access", "people", []tab{
 		{"People", "/people", "people", "people-and-approvals", fsm.MayView},
-		{"Roles", "/roles", "roles", "people-and-approvals", fsm.MayView},
 		{"Policies", "/policies", "policies", "people-and-approvals", fsm.MayView},
 		{"Smart cards", CardsPath, "cards", "smart-cards", fsm.MayView},
 	}},
@@ -72,12 +65,47 @@ var Menu = []Section{
 var HeaderTabs = []tab{
 	{"Alerts", paths.Alerts, "alerts", "troubleshooting", fsm.MayView},
 	{"Approvals", "/approvals", "approvals", "people-and-approvals", fsm.MayView},
-	{"Jobs", "/jobs", "jobs", "console", fsm.MayView},
 	{"Your account", "/account", "account", "people-and-approvals#protect-your-login", LoggedIn},
+}
+
+// A lowerPage is not in the navigation. A button on the page of a tab leads to it. Other pages name it in Page.Nav, like a tab.
+type lowerPage struct {
+	tab
+	above string // the path of that tab
+}
+
+var lowerPages = []lowerPage{
+	{tab{"Jobs", "/jobs", "jobs", "console", fsm.MayView}, "/audit"},
+	{tab{"Notifications", paths.Notifications, "notifications", "notifications", fsm.MayView}, paths.Alerts},
+}
+
+// AllTabs returns everything that Page.Nav can name, whether the navigation shows it or not.
+func AllTabs() []tab {
+	all := slices.Clone(HeaderTabs)
+	for _, s := range Menu {
+		all = append(all, s.Tabs...)
+	}
+	for _, p := range lowerPages {
+		all = append(all, p.tab)
+	}
+	return all
+}
+
+func findLowerPage(path string) (lowerPage, bool) {
+	i := slices.IndexFunc(lowerPages, func(p lowerPage) bool { return p.Path == path })
+	if i < 0 {
+		return lowerPage{}, false
+	}
+	return lowerPages[i], true
 }
 
 // LocateTab returns the tab with a path, and its section.
 func LocateTab(path string) (Section, tab) {
+	if lower, found := findLowerPage(path); found {
+		s, _ := LocateTab(lower.above)
+		return s, lower.tab
+	}
+
 	for _, s := range append(slices.Clip(Menu), Section{Tabs: HeaderTabs}) {
 		if i := slices.IndexFunc(s.Tabs, func(t tab) bool { return t.Path == path }); i >= 0 {
 			return s, s.Tabs[i]
@@ -92,13 +120,15 @@ func (p Page) Section() string {
 	return s.Text
 }
 
-// Tabs returns the tabs of the page's section that the user may open, if the page is one of them.
+// Tabs returns the tabs of the page's section that the user may open and the cluster uses, if the page is one of them.
 func (p Page) Tabs() []tab {
 	s, t := LocateTab(p.Nav)
 	if t.template != p.Name || len(p.Crumbs) > 0 || s.Text == "" || len(s.Tabs) < 2 || p.Permits == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.Tabs), func(t tab) bool { return !p.Permits(t.Needs, fsm.AnySlot) })
+	return slices.DeleteFunc(slices.Clone(s.Tabs), func(other tab) bool {
+		return !p.Permits(other.Needs, fsm.AnySlot) || (other != t && !inUse(p.state, other.Path))
+	})
 }
 
 // A Crumb is a link in the breadcrumb trail.
@@ -106,11 +136,17 @@ type Crumb struct{ Text, Path string }
 
 // Way returns the breadcrumb trail of a page below a tab: the tab, and then the page's Crumbs.
 func (p Page) Way() []Crumb {
-	_, t := LocateTab(p.Nav)
-	if t.Path == "" || (t.template == p.Name && len(p.Crumbs) == 0) {
-		return p.Crumbs
+	var way []Crumb
+	if lower, found := findLowerPage(p.Nav); found {
+		_, above := LocateTab(lower.above)
+		way = append(way, Crumb{above.Text, above.Path})
 	}
-	return append([]Crumb{{t.Text, t.Path}}, p.Crumbs...)
+
+	_, t := LocateTab(p.Nav)
+	if t.Path != "" && (t.template != p.Name || len(p.Crumbs) > 0) {
+		way = append(way, Crumb{t.Text, t.Path})
+	}
+	return append(way, p.Crumbs...)
 }
 
 // GuidePath returns the address of the guide that explains the page, or empty.

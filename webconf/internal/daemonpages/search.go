@@ -1,8 +1,10 @@
 package daemonpages
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -14,11 +16,12 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// tasks lists the actions that users search for and that are not pages in the menu.
+// tasks lists the actions and the parts of pages that users search for, and that the menu does not name.
 var tasks = []struct {
 	text, path, words string
 	needs             fsm.Permission
 }{
+	{"Activate slots", paths.Activation, "activation open unlock closed enter PIN code login restart reboot", fsm.MayView},
 	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", fsm.MayManageCodes},
 	{"Download a key synchronization package", "/sync", "create export copy keys file", fsm.MaySynchronize},
 	{"Upload a key synchronization package", "/sync", "import copy keys file", fsm.MaySynchronize},
@@ -27,7 +30,6 @@ var tasks = []struct {
 	{"Import a key", "/import-key", "upload private file p12 pfx pem", fsm.MayManageKeys},
 	{"Renew a certificate", "/certificates", "expired expiry expiring", fsm.MayManageKeys},
 	{"Create a slot", "/new-slot", "new add token partition", fsm.MayManageSlots},
-	{"Activate slots", "/activate", "open unlock closed enter PIN code login restart reboot", fsm.MayActivate},
 	{"Add a node", "/cluster", "new invite invitation join", fsm.MayManageNodes},
 	{"Add a person", "/new-person", "new create user account", fsm.MayManageAccounts},
 	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", fsm.MayView},
@@ -37,13 +39,22 @@ var tasks = []struct {
 	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", fsm.MayView},
 	{"Download the inventory", "/keys#inventory", "auditor register export keys certificates HSMs CSV CycloneDX CBOM", fsm.MayView},
 	{"Show HSM events", "/audit?alerts=1&text=hsm.", "SIEM syslog tampering alarm erased wiped zeroized locked crashed", fsm.MayView},
+	{"Key coverage", paths.KeysByNode, "which node has keys by node copies missing gaps", fsm.MayView},
+	{"Destroyed keys", paths.DestroyedKeys, "deleted", fsm.MayView},
+	{"Code holders", paths.CodeHolders, "custody custodians quorum m-of-n shares", fsm.MayView},
+	{"Restart forecast", paths.RestartForecast, "reboot power cut", fsm.MayView},
+	{"Roles", paths.Roles, "permissions rights", fsm.MayView},
 	{"Change your password", "/account", "passkey one-time authenticator API token", base.LoggedIn},
 }
 
 // synonyms has, by path, what readers call the pages of the menu.
 var synonyms = map[string]string{
 	"/certificates":      "CA CRL revoke revocation list X.509",
-	"/custody":           "custodians quorum m-of-n shares",
+	"/identity":          "identity owner certificate nodes",
+	"/jobs":              "tasks progress",
+	paths.Keys:           "all",
+	paths.Escrow:         "set up recover master key",
+	base.CardsPath:       "smartcard YubiKey PIV register",
 	"/hsm":               "module library driver",
 	"/people":            "users accounts reset password",
 	"/policies":          "four eyes dual control approval",
@@ -76,8 +87,19 @@ func objectTasks(s *situation.Situation, may func(fsm.Permission, string) bool) 
 		}
 	}
 
+	for _, label := range slices.Sorted(maps.Keys(s.State.Slots)) {
+		add(fsm.MayManageCodes, label, "Isolation of slot", label, paths.Slot(label)+"/isolation", "isolate hide restrict")
+		add(fsm.MayManageCodes, label, "Accounts and purposes of slot", label, paths.Slot(label)+"/uses", "limit restrict allowed")
+		add(fsm.MayManagePolicies, fsm.AnySlot, "Add a policy for slot", label, "/new-policy?slot="+url.QueryEscape(label), "own policies restrict")
+	}
+
+	const signTerms = "CSR PKCS#10 signing issue"
+	if len(s.CAs) == 0 {
+		add(fsm.MayManageKeys, fsm.AnySlot, "Sign a certificate request", "", "/certificates", signTerms)
+	}
 	for _, ca := range s.CAs {
 		of := ca.Label + " (slot " + ca.Slot + ")"
+		add(fsm.MayManageKeys, ca.Slot, "Sign a certificate request with", of, paths.Certificate(ca.Slot, ca.Fingerprint)+"?do=sign", signTerms)
 		add(fsm.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
 	}
 	return pages
@@ -106,11 +128,9 @@ func NewSearchPage(s *situation.Situation, q query.Query, may func(fsm.Permissio
 		}
 	}
 
-	for _, entry := range append([]base.Section{{Tabs: base.HeaderTabs}}, base.Menu...) {
-		for _, t := range entry.Tabs {
-			if may(t.Needs, fsm.AnySlot) {
-				pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
-			}
+	for _, t := range base.AllTabs() {
+		if may(t.Needs, fsm.AnySlot) {
+			pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
 		}
 	}
 

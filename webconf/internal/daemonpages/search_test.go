@@ -1,9 +1,12 @@
 package daemonpages
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/console/search"
 	"github.com/keyferry/keyferry/internal/status/query"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -24,9 +27,24 @@ func TestSearchFindsTasks(t *testing.T) {
 	v := pagetest.PlainSituation(3, 2, 4)
 	v.CAs = []issuing.CA{{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}
 	for text, want := range map[string]string{"change PIN": base.PINPath, "How do I change the PIN of Slot02?": "/slots/Slot02/rotate",
-		"CRLs": "/certificates", "revoke root": paths.CRL("Slot01", "0a"), "delete key": "/keys", "Slot02": "/slots/Slot02"} {
+		"CRLs": "/certificates", "revoke root": paths.CRL("Slot01", "0a"), "delete key": "/keys", "Slot02": "/slots/Slot02",
+		"sign CSR": paths.Certificate("Slot01", "0a") + "?do=sign", "All keys": paths.Keys, "Coverage": paths.KeysByNode, "Destroyed": paths.DestroyedKeys,
+		"Activation": paths.Activation, "Code holders": paths.CodeHolders, "Restart forecast": paths.RestartForecast, "Roles": paths.Roles,
+		"Jobs": "/jobs", "Notifications": paths.Notifications, "Escrow": paths.Escrow, "Trust": "/identity", "isolation": "/slots/Slot01/isolation",
+		"own policies Slot02": "/new-policy?slot=Slot02"} {
 		if groups := NewSearchPage(v, query.Parse(text), pagetest.MayAll).Data.(searchView).Groups; len(groups) == 0 || groups[0].Hits[0].Path != want {
 			t.Errorf("%q finds %+v, want %s first", text, groups, want)
+		}
+	}
+}
+
+func TestSearchFindsSigningOfRequests(t *testing.T) {
+	v := pagetest.PlainSituation(1, 1, 1)
+	for _, v.CAs = range [][]issuing.CA{nil, {{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}} {
+		groups := NewSearchPage(v, query.Parse("CSR"), pagetest.MayAll).Data.(searchView).Groups
+		signs := func(h search.Hit) bool { return strings.HasPrefix(h.Title, "Sign a certificate request") }
+		if len(groups) == 0 || !slices.ContainsFunc(groups[0].Hits, signs) {
+			t.Errorf("with %d CAs: %+v", len(v.CAs), groups)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (v HSMView) TokenPath(h hsms.HSM, t hsms.Token) string {
 	path := paths.SlotToken(t.Slot)
 	switch t.Next.Do {
 	case hsms.Custodians, hsms.EnterCode:
-		return "/activate"
+		return paths.Activation
 	case hsms.Admit:
 		return paths.Slot(t.Slot) + "#guests"
 	case hsms.Certify, hsms.Renew:

@@ -42,11 +42,11 @@ type absentView struct {
 
 // AbsentKeyPage returns the page of a key that no node has. exported has a sentence for each of its recipients.
 func AbsentKeyPage(k restore.AbsentKey, f *base.Form, exported ...string) base.Page {
-	nav := "/coverage/destroyed"
-	if k.Destruction == nil {
-		nav = "/keys"
+	p := base.Page{Name: "absentkey", Title: "Key " + k.Name(), Nav: paths.Keys, Form: f, Data: absentView{k, exported}}
+	if k.Destruction != nil {
+		p.Crumbs = []base.Crumb{{Text: "Destroyed keys", Path: paths.DestroyedKeys}}
 	}
-	return base.Page{Name: "absentkey", Title: "Key " + k.Name(), Nav: nav, Form: f, Data: absentView{k, exported}}
+	return p
 }
 
 // restoreAbsentKey restores a key from the backup that its page names.
@@ -113,7 +113,7 @@ func confirmKeyLoss(c *base.Call) error {
 		if _, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Actor, k.Slot, []string{k.Key.Fingerprint}, f.Text("reason")); err != nil {
 			return err
 		}
-		return c.Done("/coverage/destroyed", fmt.Sprintf("The loss of the key %s is confirmed.", k.Name()))
+		return c.Done(paths.DestroyedKeys, fmt.Sprintf("The loss of the key %s is confirmed.", k.Name()))
 	})
 }
 

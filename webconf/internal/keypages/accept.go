@@ -38,12 +38,7 @@ func reportKeyAgain(c *base.Call) error {
 func acceptKeys(c *base.Call) error {
 	f := c.ReadForm("accept")
 	keys := f.Values["key"]
-	path := "/coverage"
-	list := NewCoveragePage
-	if f.Text("list") == "/keys" {
-		path = "/keys"
-		list = NewKeysPage
-	}
+	byNode := f.Text("list") != paths.Keys
 	if len(keys) == 0 {
 		f.Fail("", "Select at least one key.")
 	}
@@ -55,7 +50,7 @@ func acceptKeys(c *base.Call) error {
 		f.Fail("reason", "Enter a reason, so that others can later see why the keys stay there.")
 	}
 	if !f.OK() {
-		return showKeyList(c, list, path, f)
+		return showKeyList(c, byNode, f)
 	}
 
 	for i, name := range keys {
@@ -67,9 +62,9 @@ func acceptKeys(c *base.Call) error {
 			if i > 0 {
 				f.Fail("", "%s before that one %s accepted.", words.Plural(i, "key"), map[bool]string{true: "was", false: "were"}[i == 1])
 			}
-			return showKeyList(c, list, path, f)
+			return showKeyList(c, byNode, f)
 		}
 	}
 
-	return c.Done(path, fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
+	return c.Done(keysPath(byNode), fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -15,22 +14,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A coverageView is the matrix of keys and nodes.
-type coverageView struct {
-	KeyTable[coverageRow]
-	Wide bool     // there are too many nodes for a column each
-	Same []string // sentences about tokens that several nodes see
-
-	Spread *overview.Spread // set while some nodes cannot confirm their keys
-}
-
-// A coverageRow is one key. It has a cell for each node in the order of the heads or, where these are too many,
-// for some of those that lack it.
-type coverageRow struct {
-	keyRowStart
-	Cells []coverageCell
-	More  int // nodes that lack it and have no cell
-}
+// The list of keys by node has a cell for each key and node.
 
 type coverageCell struct {
 	Node string
@@ -40,45 +24,50 @@ type coverageCell struct {
 	For  string // how long it is so, and what becomes of it; empty where neither is known
 }
 
-func coveragePage(c *base.Call) error { return showKeyList(c, NewCoveragePage, "/coverage", nil) }
-
-// NewCoveragePage returns the matrix of keys and nodes.
-func NewCoveragePage(s *situation.Situation, r KeyRequest) base.Page {
-	v, list := coverageView{Wide: len(s.State.Nodes) > MostColumns}, keylist.Select(s, r.Filter)
-	v.KeyTable = newKeyTable(s, r, list, list.Columns()[:3], func(k keyRowStart) coverageRow {
-		for _, nodes := range k.Same {
-			if text := k.TokenWords(nodes); !slices.Contains(v.Same, text) {
-				v.Same = append(v.Same, text)
-			}
-		}
-		return newCoverageRow(s, k, v.Wide)
-	})
-	if spread, known := overview.SpreadOf(s); known {
-		v.Spread = &spread
+// formerCoveragePage leads from the released address of the list by node to the list of keys.
+func formerCoveragePage(c *base.Call) error {
+	filter, err := coverageFilter(c)
+	if err != nil {
+		return err
 	}
-	nodes := []string{"Not on"}
-	if !v.Wide {
-		nodes = s.Names()
-	}
-	for _, name := range nodes {
-		v.Headings = append(v.Headings, listing.Heading{Title: name, Class: "node"})
-	}
-	return base.Page{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Live: true, Form: r.form, Data: v}
+	return base.MovedTo(filter.Path(paths.KeysByNode))(c)
 }
 
-// newCoverageRow has a cell for each node or, if short, for the first nodes that lack the key: a hundred columns are for programs.
-func newCoverageRow(s *situation.Situation, k keyRowStart, short bool) coverageRow {
-	r := coverageRow{keyRowStart: k}
+// nodeColumns returns a column for each node or, if short, one for the nodes that lack a key.
+func nodeColumns(s *situation.Situation, short bool) (columns []listing.Column[keylist.Key]) {
+	titles := s.Names()
+	if short {
+		titles = []string{"Not on"}
+	}
+	for _, title := range titles {
+		columns = append(columns, listing.Column[keylist.Key]{Title: title, Class: "node"})
+	}
+	return columns
+}
+
+// sameTokenSentences say which nodes see the same token.
+func sameTokenSentences(keys []keylist.Key) (sentences []string) {
+	for _, k := range keys {
+		for _, nodes := range k.Same {
+			if text := k.TokenWords(nodes); !slices.Contains(sentences, text) {
+				sentences = append(sentences, text)
+			}
+		}
+	}
+	return sentences
+}
+
+// addNodes adds a cell for each node or, if short, for the first nodes that lack the key: a hundred columns are for programs.
+func (r *KeyRow) addNodes(s *situation.Situation, short bool) {
 	for _, n := range s.Names() {
 		switch {
-		case short && k.Nodes[n] == coverage.Present:
+		case short && r.Nodes[n] == coverage.Present:
 		case short && len(r.Cells) == mostLacks:
 			r.More++
 		default:
-			r.Cells = append(r.Cells, newCoverageCell(s, k.KeyCoverage, n))
+			r.Cells = append(r.Cells, newCoverageCell(s, r.KeyCoverage, n))
 		}
 	}
-	return r
 }
 
 func newCoverageCell(s *situation.Situation, k *coverage.KeyCoverage, name string) coverageCell {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -57,22 +56,6 @@ func destroyKey(c *base.Call, d coverage.KeyDetails) error {
 		if err := c.Member.Keys.Destroy(c.Request().Context(), c.Actor, d.Slot, d.Key.Fingerprint, d.Key.Label, f.Text("reason")); err != nil {
 			return err
 		}
-		return c.Done("/coverage/destroyed", fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is active.", name))
+		return c.Done(paths.DestroyedKeys, fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is active.", name))
 	})
-}
-
-// destroyedPage lists the keys that are destroyed everywhere, and the word of each node.
-func destroyedPage(c *base.Call, r listing.Request) error {
-	return c.Show(NewDestroyedPage(r, base.Shown(c, c.Member.Keys.Destroyed())))
-}
-
-// NewDestroyedPage returns the list of destroyed keys.
-func NewDestroyedPage(r listing.Request, all []fsm.Destruction) base.Page {
-	type column = listing.Column[fsm.Destruction]
-	list := listing.New(r, all, base.CoverageRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-		column{Title: "Slot", Key: "slot", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
-		column{Title: "Ordered", Key: "time", Compare: func(a, b fsm.Destruction) int { return a.Time.Compare(b.Time) }},
-		column{Title: "State", Key: "state", Compare: func(a, b fsm.Destruction) int { return b.Open() - a.Open() }})
-	return base.Page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Live: true, Data: list}
 }

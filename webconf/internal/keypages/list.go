@@ -11,42 +11,66 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/console/overview"
 	"github.com/keyferry/keyferry/internal/status/query"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/labstack/echo/v4"
 )
 
-// A KeyRequest holds the parameters of a list of keys. The matrix of keys and nodes uses it too.
+// A KeyRequest holds the parameters of the list of keys.
 type KeyRequest struct {
-	Path   string
 	Filter situation.KeyFilter
+	ByNode bool // nodes take the place of the columns for certificates and backups
 	Sort   string
 	List   listing.Request
 	form   *base.Form // the form that accepts keys (see accept.go); nil unless it was sent
 	May    func(fsm.Permission, string) bool
 }
 
-// A KeyTable is a page of keys with its filter.
-type KeyTable[Row any] struct {
-	listing.List[Row]
-	Path, Sort   string
+// A KeyFilterForm is the form above the list of keys.
+type KeyFilterForm struct {
 	Filter       situation.KeyFilter
-	Slots, Nodes []string      // to filter by
-	Choices      []base.Choice // to filter by
-	Summary      coverage.Summary
-	Picks        bool // some rows can be selected, to accept them
-	Accepted     int  // in a list of gaps: the further keys that some node lacks, and that are accepted
+	ByNode       bool
+	Sort         string
+	Slots, Nodes []string
+	Choices      []base.Choice
 }
 
-// A keyRowStart holds the first cells of a row.
-type keyRowStart struct {
+// A KeyTable is a page of keys with its filter.
+type KeyTable struct {
+	KeyFilterForm
+	listing.List[KeyRow]
+	Summary  coverage.Summary
+	Picks    bool // some rows can be selected, to accept them
+	Accepted int  // in a list of gaps: the further keys that some node lacks, and that are accepted
+
+	Wide          bool             // there are too many nodes for a column each
+	Same          []string         // sentences about tokens that several nodes see
+	Spread        *overview.Spread // set while some nodes cannot confirm their keys
+	SomeDestroyed bool
+
+	Destroyed *listing.List[fsm.Destruction] // if the filter asks for them; the table has only its form then
+}
+
+// A KeyRow is one line of the list of keys.
+type KeyRow struct {
 	*coverage.KeyCoverage
 	Copies keylist.Copies
 	Pick   *keyCheckbox // nil if the table has no such column
 	Apart  string       // tells the key from others of its slot that have its label; empty if there are none
+
+	Cert     keylist.Certified
+	Reader   string // another node that knows the certificate, if this one does not
+	Expiry   words.Mark
+	BackedUp catalog.Key
+	Backup   words.Mark
+
+	Cells []coverageCell // in the list by node, instead of the certificate and the backup
+	More  int            // nodes that lack the key and have no cell
 }
 
 // A keyCheckbox is the checkbox of a row.
@@ -56,26 +80,63 @@ type keyCheckbox struct {
 }
 
 // Filtered reports whether only some keys are shown.
-func (t KeyTable[Row]) Filtered() bool { return t.Filter != situation.KeyFilter{} }
+func (f KeyFilterForm) Filtered() bool { return f.Filter != situation.KeyFilter{} }
+
+// Path returns the address of the list with the same columns, and without a filter.
+func (f KeyFilterForm) Path() string { return keysPath(f.ByNode) }
+
+// OtherColumnsPath returns the address of the same keys with the other columns.
+func (f KeyFilterForm) OtherColumnsPath() string { return f.Filter.Path(keysPath(!f.ByNode)) }
 
 // AcceptedPath returns the address of the list with the keys that Accepted counts.
-func (t KeyTable[Row]) AcceptedPath() string {
-	return situation.KeyFilter{Slot: t.Filter.Slot, Show: "accepted"}.Path(t.Path)
+func (t KeyTable) AcceptedPath() string {
+	return situation.KeyFilter{Slot: t.Filter.Slot, Show: "accepted"}.Path(t.Path())
+}
+
+func keysPath(byNode bool) string {
+	if byNode {
+		return paths.KeysByNode
+	}
+	return paths.Keys
+}
+
+func readKeyFilter(c *base.Call, show string) (situation.KeyFilter, error) {
+	return situation.NewKeyFilter(c.QueryParam("slot"), show, c.QueryParam("node"), query.Parse(c.QueryParam("text")).Text)
 }
 
 func coverageFilter(c *base.Call) (situation.KeyFilter, error) {
-	return situation.NewKeyFilter(c.QueryParam("slot"), c.QueryParam("show"), c.QueryParam("node"), query.Parse(c.QueryParam("text")).Text)
+	return readKeyFilter(c, c.QueryParam("show"))
 }
 
-func showKeyList(c *base.Call, list func(*situation.Situation, KeyRequest) base.Page, path string, f *base.Form) (err error) {
-	r := KeyRequest{Path: path, Sort: c.QueryParam("sort"), form: f, May: c.May}
-	if r.Filter, err = coverageFilter(c); err != nil {
+func readKeyRequest(c *base.Call, filter situation.KeyFilter, byNode bool) (KeyRequest, error) {
+	params := filter.Query()
+	if byNode {
+		params.Set("view", "nodes")
+	}
+	list, err := SortedListing(c, paths.Keys, params, "")
+	return KeyRequest{Filter: filter, ByNode: byNode, Sort: c.QueryParam("sort"), List: list, May: c.May}, err
+}
+
+func keysPage(c *base.Call) error {
+	byNode := c.QueryParam("view") == "nodes"
+	if c.QueryParam("show") == showDestroyed {
+		return destroyedPage(c, byNode)
+	}
+	return showKeyList(c, byNode, nil)
+}
+
+func showKeyList(c *base.Call, byNode bool, f *base.Form) error {
+	filter, err := coverageFilter(c)
+	if err != nil {
 		return err
 	}
-	if r.List, err = SortedListing(c, path, r.Filter.Query(), ""); err != nil {
+
+	r, err := readKeyRequest(c, filter, byNode)
+	if err != nil {
 		return err
 	}
-	return c.Show(list(c.Look(), r))
+	r.form = f
+	return c.Show(NewKeysPage(c.Look(), r))
 }
 
 // SortedListing is like base.Call.Listing, with a default order. Its links are built from filter instead of the request's query, because a
@@ -90,59 +151,67 @@ func SortedListing(c *base.Call, path string, filter url.Values, order string) (
 	return r, nil
 }
 
-func newKeyTable[Row any](s *situation.Situation, r KeyRequest, keys keylist.List,
-	columns []listing.Column[keylist.Key], row func(keyRowStart) Row) KeyTable[Row] {
-	shown := listing.New(r.List, keys.Keys, base.CoverageRows, columns...)
-	t := KeyTable[Row]{Path: r.Path, Sort: r.Sort, Filter: r.Filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Summary: s.Summary}
+func newKeyFilterForm(s *situation.Situation, r KeyRequest) KeyFilterForm {
+	f := KeyFilterForm{Filter: r.Filter, ByNode: r.ByNode, Sort: r.Sort, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names()}
 	for _, c := range situation.KeyChoices {
-		t.Choices = append(t.Choices, base.Choice{Value: c.Word, Words: c.Text})
+		f.Choices = append(f.Choices, base.Choice{Value: c.Word, Words: c.Text})
 	}
-
-	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(fsm.MayManageKeys, k.Slot) }
-	if t.Picks = slices.ContainsFunc(shown.Rows, acceptable); t.Picks {
-		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
-	}
-
-	t.Accepted = keylist.AcceptedGaps(s, r.Filter)
-	apart := keylist.Apart(s, shown.Rows)
-	t.List = listing.Map(shown, func(k keylist.Key) Row {
-		start := keyRowStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage), Apart: apart[k.KeyCoverage]}
-		value := k.Key.Fingerprint + " " + k.Slot
-		if acceptable(k) {
-			start.Pick = &keyCheckbox{value, r.form.Has("key", value)}
-		} else if t.Picks {
-			start.Pick = &keyCheckbox{}
-		}
-		return row(start)
-	})
-
-	return t
+	f.Choices = append(f.Choices, base.Choice{Value: showDestroyed, Words: "Destroyed"})
+	return f
 }
-
-// A KeyRow is one line of the list of keys.
-type KeyRow struct {
-	keyRowStart
-	Cert     keylist.Certified
-	Reader   string // another node that knows the certificate, if this one does not
-	Expiry   words.Mark
-	BackedUp catalog.Key
-	Backup   words.Mark
-}
-
-func allKeysPage(c *base.Call) error { return showKeyList(c, NewKeysPage, "/keys", nil) }
 
 // NewKeysPage returns the list of keys.
 func NewKeysPage(s *situation.Situation, r KeyRequest) base.Page {
+	t := KeyTable{KeyFilterForm: newKeyFilterForm(s, r), Summary: s.Summary, Accepted: keylist.AcceptedGaps(s, r.Filter),
+		Wide: len(s.State.Nodes) > MostColumns, SomeDestroyed: len(s.State.Destroyed) > 0}
+	if spread, known := overview.SpreadOf(s); known {
+		t.Spread = &spread
+	}
+
 	list := keylist.Select(s, r.Filter)
-	t := newKeyTable(s, r, list, list.Columns(), func(k keyRowStart) KeyRow {
-		row := KeyRow{keyRowStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
-		row.Backup = s.BackupMark(row.BackedUp)
-		if b := row.Cert.Current(); b != nil {
-			row.Expiry = keylist.ExpiryMark(s, b)
-		} else if row.Cert.Unknown && !row.Cert.Unreadable {
-			row.Reader = keylist.ReaderOfKey(s, k.KeyCoverage)
+	columns := list.Columns()
+	guide := ""
+	if r.ByNode {
+		columns = slices.Concat(columns[:3], nodeColumns(s, t.Wide))
+		guide = "key-coverage"
+	}
+	shown := listing.New(r.List, list.Keys, base.CoverageRows, columns...)
+	t.Same = sameTokenSentences(shown.Rows)
+
+	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(fsm.MayManageKeys, k.Slot) }
+	t.Picks = slices.ContainsFunc(shown.Rows, acceptable)
+	if t.Picks {
+		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
+	}
+
+	apart := keylist.Apart(s, shown.Rows)
+	t.List = listing.Map(shown, func(k keylist.Key) KeyRow {
+		row := KeyRow{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage), Apart: apart[k.KeyCoverage]}
+		value := k.Key.Fingerprint + " " + k.Slot
+		if acceptable(k) {
+			row.Pick = &keyCheckbox{value, r.form.Has("key", value)}
+		} else if t.Picks {
+			row.Pick = &keyCheckbox{}
+		}
+
+		if r.ByNode {
+			row.addNodes(s, t.Wide)
+		} else {
+			row.addCertificateAndBackup(s, list)
 		}
 		return row
 	})
-	return base.Page{Name: "keys", Title: "Keys", Nav: "/keys", Live: true, Form: r.form, Data: t}
+	return base.Page{Name: "keys", Title: "Keys", Nav: paths.Keys, Guide: guide, Live: true, Form: r.form, Data: t}
+}
+
+func (r *KeyRow) addCertificateAndBackup(s *situation.Situation, list keylist.List) {
+	r.BackedUp = catalog.OfKey(s.State, r.Slot, r.Key.Fingerprint)
+	r.Backup = s.BackupMark(r.BackedUp)
+
+	r.Cert = list.Certified(r.KeyCoverage)
+	if b := r.Cert.Current(); b != nil {
+		r.Expiry = keylist.ExpiryMark(s, b)
+	} else if r.Cert.Unknown && !r.Cert.Unreadable {
+		r.Reader = keylist.ReaderOfKey(s, r.KeyCoverage)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Routes returns the routes of keys, their coverage and their synchronization.
@@ -18,15 +19,15 @@ func Routes() []base.Route {
 
 func keyRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/keys", fsm.MayView, allKeysPage),
+		base.Get(paths.Keys, fsm.MayView, keysPage),
 		base.Get("/inventory.csv", fsm.MayView, base.FileOf(api.DownloadInventoryCSV)),
 		base.Get("/inventory.cdx.json", fsm.MayView, base.FileOf(api.DownloadInventoryCycloneDX)),
-		base.Get("/coverage", fsm.MayView, coveragePage),
+		base.Get("/coverage", fsm.MayView, formerCoveragePage),
 		base.Get("/coverage.csv", fsm.MayView, coverageCSV),
 		base.Get("/coverage.json", fsm.MayView, coverageJSON),
 		base.Get("/coverage/events", fsm.MayView, coverageEvents),
 
-		base.Get("/coverage/destroyed", fsm.MayView, base.WithList("/coverage/destroyed", destroyedPage)),
+		base.Get("/coverage/destroyed", fsm.MayView, base.MovedTo(paths.DestroyedKeys)),
 		base.Get("/coverage/:label/:fingerprint/destroy", fsm.MayView, destroyPage),
 		base.Post("/coverage/:label/:fingerprint/destroy", fsm.MayManageKeys, base.WithObject(keyDetails, destroyKey)),
 

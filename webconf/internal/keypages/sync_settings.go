@@ -46,6 +46,14 @@ type SlotSyncView struct {
 	More     int // orders that have no row
 }
 
+// Unfolded reports whether the form shows the settings below its modes: if it was sent, or one of them is in use.
+func (v SlotSyncView) Unfolded() bool {
+	p := v.Policy
+	limited := len(p.Nodes) > 0 || len(p.Types) > 0 || p.Most > 0 || p.Ready > 0
+	extended := p.Data || p.Certificates || p.Deletions > 0 || p.Seal
+	return limited || extended || len(v.Orders) > 0 || v.Fields.Value("step") != "" || !v.Fields.OK()
+}
+
 // An OrderRow is a key that waits to become non-extractable.
 type OrderRow struct {
 	Key, Name string

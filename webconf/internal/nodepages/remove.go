@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A nodeRemoval is one way to remove a node permanently. All share a page, which shows what the node holds. The review states the consequences.
@@ -226,7 +227,7 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
 			Text: "Slots that are synchronized automatically need no action. " +
 				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
-		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
+		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: paths.KeysByNode + "&show=gaps"},
 	}
 
 	for i, s := range later {

@@ -24,9 +24,6 @@ func clusterRoutes() []base.Route {
 		base.Post("/cluster/vote", fsm.MayManageNodes, setVote),
 		base.Post("/cluster/remove", fsm.MayManageNodes, removeNode),
 
-		base.Get("/restart", fsm.MayView, base.WithList("/restart", restartPage)),
-		base.Get("/custody", fsm.MayView, base.WithList("/custody", custodyPage)),
-
 		base.Get("/cluster/remove/:node", fsm.MayView, PlainRemoval.page),
 		base.Post("/cluster/remove/:node", fsm.MayManageNodes, PlainRemoval.submit),
 		base.Get("/cluster/replace/:node", fsm.MayView, ReplacingRemoval.page),

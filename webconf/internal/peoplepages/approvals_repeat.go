@@ -90,7 +90,7 @@ func actPagePath(a approvals.View) string {
 	case a.Act == "key.import":
 		return paths.Slot(name) + "/import-key"
 	case strings.HasPrefix(a.Act, "key."), a.Act == "escrow.take":
-		return situation.KeyFilter{Slot: name}.Path("/coverage")
+		return situation.KeyFilter{Slot: name}.Path(paths.KeysByNode)
 	case strings.HasPrefix(a.Act, "crl.") && len(a.Keys) == 1:
 		return paths.CRL(name, a.Keys[0].Fingerprint)
 	case a.Act == "slot.set-mode":

@@ -67,17 +67,24 @@ var peopleColumns = []listing.Column[personRow]{
 	{Title: "Last login", Class: "extra", Key: "login", Compare: func(a, b personRow) int { return a.LastLogin.Compare(b.LastLogin) }},
 }
 
-func peoplePage(c *base.Call, r listing.Request) error {
-	return c.Show(PeoplePageOf(r, base.Shown(c, c.Member.Accounts.People()), c.Actor.Name))
+type peopleView struct {
+	List      listing.List[personRow]
+	Roles     rolesView
+	RolesOpen bool
 }
 
-// PeoplePageOf returns the list of accounts.
-func PeoplePageOf(r listing.Request, people []people.Person, me string) base.Page {
+func peoplePage(c *base.Call, r listing.Request) error {
+	return c.Show(PeoplePageOf(r, base.Shown(c, c.Member.Accounts.People()), c.Actor.Name, c.QueryParam("open") == "roles"))
+}
+
+// PeoplePageOf returns the list of accounts, and the table of roles below it.
+func PeoplePageOf(r listing.Request, people []people.Person, me string, rolesOpen bool) base.Page {
 	var rows []personRow
 	for _, p := range people {
 		rows = append(rows, NewPersonRow(p, me))
 	}
-	return base.Page{Name: "people", Title: "People", Nav: "/people", Live: true, Data: listing.New(r, rows, base.ObjectRows, peopleColumns...)}
+	v := peopleView{List: listing.New(r, rows, base.ObjectRows, peopleColumns...), Roles: newRolesView(), RolesOpen: rolesOpen}
+	return base.Page{Name: "people", Title: "People", Nav: "/people", Live: true, Data: v}
 }
 
 // A personFormView is the form that adds or changes an account.
@@ -305,8 +312,8 @@ type rightRow struct {
 	Console bool
 }
 
-// NewRolesView returns the table of the roles and their rights.
-func NewRolesView() rolesView {
+// newRolesView returns the table of the roles and their rights.
+func newRolesView() rolesView {
 	v := rolesView{Roles: fsm.Roles()}
 	for _, r := range fsm.Rights() {
 		row := rightRow{Word: words.Right(r.Permission), Console: r.Console}
@@ -323,8 +330,4 @@ func NewRolesView() rolesView {
 		v.Rights = append(v.Rights, row)
 	}
 	return v
-}
-
-func rolesPage(c *base.Call) error {
-	return c.Show(base.Page{Name: "roles", Title: "Roles", Nav: "/roles", Data: NewRolesView()})
 }

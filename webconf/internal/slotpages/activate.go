@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The activation page opens slots of all nodes at once, after a power cut say.
+// The form on the page of slots activates slots of all nodes at once, after a power cut say.
 
 type activateView struct {
 	Node      string
@@ -79,6 +79,7 @@ type closedSeat struct {
 	Answers bool
 	Need    acts.ShareNeed // of a shared slot, where the node says what it waits for
 	Cards   bool           // its custodians need smart cards
+	Meant   bool           // it is closed on purpose
 }
 
 // An askedFor is a change that custodians are asked to agree to.
@@ -116,6 +117,7 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 			}
 			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)), Answers: v.Seen[name].Answers || name == v.Node}
 			c.Need, c.Cards = needOf(v, name, label, acts.ForOpening), v.State.Slots[label].RequiresCards(seat)
+			c.Meant = v.MeantClosed(label, seat.Mode, seat.State, seat.CodeFacts)
 			switch {
 			case seat.State == fsm.Broken || seat.Mode == fsm.Generated:
 				a.Others = append(a.Others, c)
@@ -169,6 +171,17 @@ func (s closedSlot) Offline() (names situation.SomeNodes) {
 // Codes tells whether there is anything to enter.
 func (a activateView) Codes() bool { return len(a.Manual)+len(a.Shared)+len(a.Requests) > 0 }
 
+// waits reports whether something waits for people. A slot that is closed on purpose does so only once a custodian has taken part.
+// Otherwise an offline root would keep the form on the page, and a page with a field for a code does not update itself.
+func (a activateView) waits() bool {
+	for _, slot := range slices.Concat(a.Manual, a.Shared) {
+		if slices.ContainsFunc(slot.Seats, func(s closedSeat) bool { return s.Answers && (!s.Meant || s.Need.Have > 0) }) {
+			return true
+		}
+	}
+	return len(a.Requests) > 0
+}
+
 // Ticks tells whether any change waits for custodians to agree to it one by one.
 func (r askedFor) Ticks() bool {
 	return r.Purpose == acts.ForReplacing || r.Purpose == acts.ForLeaving
@@ -183,6 +196,7 @@ func seatIn(v *situation.Situation, label, name string) fsm.Seat {
 	for _, here := range v.Slots {
 		if here.Label == label {
 			seat.State, seat.Mode, seat.Reason = here.State, here.Mode, here.Reason
+			seat.CodeFacts = here.CodeFacts
 		}
 	}
 	return seat
@@ -197,20 +211,20 @@ func needOf(v *situation.Situation, name, label, purpose string) acts.ShareNeed 
 	return acts.ShareNeed{}
 }
 
-func activatePage(c *base.Call) error { return showActivate(c, base.NewForm("open", nil)) }
+func showActivate(c *base.Call, f *base.Form) error { return showSlots(c, openActivation, f) }
 
-func showActivate(c *base.Call, f *base.Form) error {
-	v := NewActivateView(c.Glance(), c.Actor.Name)
+// runningActivation returns the ID of a job that is activating slots now, or "".
+func runningActivation(c *base.Call) (string, error) {
 	jobs, err := c.Member.Jobs.List()
 	if err != nil {
-		return err
+		return "", err
 	}
 	for _, j := range base.Shown(c, jobs) {
 		if j.Kind == "activate" && j.State == acts.JobRunning {
-			v.Running = j.ID
+			return j.ID, nil
 		}
 	}
-	return c.Show(base.Page{Name: "activate", Title: "Activation", Nav: "/activate", Live: true, Form: f, Data: v})
+	return "", nil
 }
 
 // activateAll gives the codes and shares that somebody entered to the nodes that need them.

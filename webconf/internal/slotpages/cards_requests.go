@@ -57,11 +57,11 @@ func CardStepOf(a card.Asked) (cardprompt.Step, cardprompt.Prompt) {
 		s.Text = "Now present a card that you have already registered. It gives your shares to the spare card " + card.Check(a.Spare) + ", which you can put away."
 	default:
 		s.Title = "Activate with your smart card"
-		s.Nav = "/activate"
+		s.Nav = paths.Slots
 		s.Text = "Your card gives your shares for these purposes only:"
 		s.Items = a.Purposes()
 		p.Button = "Give my shares"
-		p.Back = "/activate"
+		p.Back = paths.Activation
 	}
 
 	return s, p

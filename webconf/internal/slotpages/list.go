@@ -3,19 +3,33 @@ package slotpages
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
+// The parts of the page of slots that the parameter "open" can name.
+const (
+	openActivation = "activation"
+	openCodes      = "codes"
+	openRestart    = "restart"
+)
+
 type slotsView struct {
-	List    listing.List[slotRow]
-	Removed []removedSlot
+	Activation *activateView // nil if nothing waits for people, and they have not asked for it
+	List       listing.List[slotRow]
+	Uncounted  bool // the keys are being compared, so their numbers are not known
+	Removed    []removedSlot
+	Holders    listing.List[custody.HeldCode]
+	Forecasts  listing.List[nodeForecast]
+	Open       string
 }
 
 // A slotRow is one slot of the cluster.
@@ -58,7 +72,7 @@ func (r slotRow) ActivatePath() string {
 	case slices.ContainsFunc(r.Tokens, situation.Token.NeedsCode):
 		return paths.Slot(r.Label) + "/activate"
 	case slices.ContainsFunc(r.Tokens, situation.Token.NeedsCustodians):
-		return "/activate"
+		return paths.Activation
 	}
 	return ""
 }
@@ -70,14 +84,54 @@ func (r slotRow) NotAdmitted() situation.SomeNodes {
 
 func (r slotRow) active() int { return len(r.Tokens.Where(situation.Token.Active)) }
 
-func slotsPage(c *base.Call, r listing.Request) error {
-	v := NewSlotsView(c.Look(), r)
-	v.Removed = RemovedSlots(c.Look(), base.Shown(c, c.Member.Slots.Removed("")))
-	return c.Show(base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Live: true, Data: v})
+func slotsPage(c *base.Call) error {
+	return showSlots(c, c.QueryParam("open"), base.NewForm("open", nil))
 }
 
-// NewSlotsView returns the data of the list of slots.
-func NewSlotsView(s *situation.Situation, r listing.Request) slotsView {
+func showSlots(c *base.Call, open string, f *base.Form) error {
+	r, err := c.Listing(paths.Slots)
+	if err != nil {
+		return err
+	}
+
+	s := c.Glance()
+	v := NewSlotsView(s, open, r)
+	v.Removed = RemovedSlots(s, base.Shown(c, c.Member.Slots.Removed("")))
+
+	activation := NewActivateView(s, c.Actor.Name)
+	if open == openActivation || activation.waits() {
+		activation.Running, err = runningActivation(c)
+		if err != nil {
+			return err
+		}
+		// After a restart, the comparison of keys takes longest, and people must not wait for it to enter their codes.
+		v.Activation = &activation
+		v.Uncounted = s.Comparing
+	} else {
+		c.Look() // so that Show says if the numbers of keys are not current
+	}
+	return c.Show(base.Page{Name: "slots", Title: "Slots", Nav: paths.Slots, Live: true, Form: f, Data: v})
+}
+
+// NewSlotsView returns the tables of the page of slots. The order and the page in r are for the one that is open, or else for the slots.
+func NewSlotsView(s *situation.Situation, open string, r listing.Request) slotsView {
+	slots := listing.First(paths.Slots, nil)
+	codes := listing.First(paths.Slots, url.Values{"open": {openCodes}})
+	restart := listing.First(paths.Slots, url.Values{"open": {openRestart}})
+	switch open {
+	case openCodes:
+		codes = r
+	case openRestart:
+		restart = r
+	default:
+		slots = r
+	}
+
+	return slotsView{Open: open, List: newSlotList(s, slots),
+		Holders: newCodeHolders(s, codes.At(openCodes)), Forecasts: newForecasts(s, restart.At(openRestart))}
+}
+
+func newSlotList(s *situation.Situation, r listing.Request) listing.List[slotRow] {
 	counts := map[string]keyCount{}
 	for i := range s.Coverage {
 		k := &s.Coverage[i]
@@ -91,12 +145,12 @@ func NewSlotsView(s *situation.Situation, r listing.Request) slotsView {
 		row.keyCount = counts[label]
 		rows = append(rows, row)
 	}
-	return slotsView{List: listing.New(r, rows, base.SlotRows, []listing.Column[slotRow]{
+	return listing.New(r, rows, base.SlotRows, []listing.Column[slotRow]{
 		{Title: "Slot", Key: "slot", Compare: func(a, b slotRow) int { return cmp.Compare(a.Label, b.Label) }},
 		{Title: "State", Key: "state", Compare: func(a, b slotRow) int { return a.active() - b.active() }},
 		{Title: "Authentication mode", Class: "extra"},
 		{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b slotRow) int { return a.Keys - b.Keys }},
 		{Title: "Programs", Class: "extra"},
 		{Title: "Actions", Class: "acts extra"},
-	}...)}
+	}...)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Routes returns the routes of slots, their codes, custodians and smart cards.
@@ -16,7 +17,10 @@ func Routes() []base.Route {
 
 func slotRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/slots", fsm.MayView, base.WithList("/slots", slotsPage)),
+		base.Get(paths.Slots, fsm.MayView, slotsPage),
+		base.Get("/custody", fsm.MayView, base.MovedTo(paths.CodeHolders)),
+		base.Get("/restart", fsm.MayView, base.MovedTo(paths.RestartForecast)),
+
 		base.Get("/new-slot", fsm.MayManageSlots, newSlotPage).Forwardable(), // not below /slots/, where it could be a label
 		base.Post("/new-slot", fsm.MayManageSlots, newSlot).
 			Selectable("Create slot", "for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys").
@@ -79,7 +83,7 @@ func codeRoutes() []base.Route {
 		base.Post("/slots/:label/prepare", fsm.MayActivate, prepareCode).
 			Selectable("Enter the current authentication code of slot"),
 
-		base.Get("/activate", fsm.MayView, activatePage),
+		base.Get("/activate", fsm.MayView, base.MovedTo(paths.Activation)),
 		base.Post("/activate", fsm.MayActivate, activateAll),
 	}
 }

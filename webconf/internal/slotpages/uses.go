@@ -86,6 +86,9 @@ func (v slotData) AllowedAccounts() string {
 	return "None"
 }
 
+// LimitsAccounts reports whether only some of the accounts with a role for the slot may use it.
+func (v slotData) LimitsAccounts() bool { return accountsOf(v.Slot.Partition) != fsm.AllAccounts }
+
 // setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
 func setUses(c *base.Call) error {
 	label := c.Param("label")

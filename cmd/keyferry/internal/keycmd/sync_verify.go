@@ -26,7 +26,7 @@ func syncVerify(a *base.App) *cobra.Command {
 it against what the cluster knows.
 
 With --owner and --identity no daemon is needed: give the cluster's owner certificate and the
-identity certificate of the node that signed, in PEM. Download both under "Cluster", "Trust"
+identity certificate of the node that signed, in PEM. Download both under "Cluster", "Settings", "Trust"
 in WebConf. Get them from someone you trust, not from where the file came. The output lists what
 cannot be checked without the cluster. The signed result of a drill is verified only in this way.
 

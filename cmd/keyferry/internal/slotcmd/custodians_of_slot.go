@@ -49,7 +49,7 @@ func slotCustody(a *base.App) *cobra.Command {
 		Long: `Show the custodians of a slot or, with --holders, set them: any --threshold of them together can
 activate the slot, and fewer can do nothing. The slot gets a new authentication code, which is split among them.
 Each token takes it as soon as enough custodians have taken part, with "keyferry
-slots contribute" or under "Activation" in WebConf. For a slot in manual mode, first enter the
+slots contribute" or under "Slots" in WebConf. For a slot in manual mode, first enter the
 current code on each node: "keyferry slots prepare SLOT".
 
 Name more holders than --threshold: if all are needed, one lost passphrase or card closes the slot for good.
