@@ -88,7 +88,7 @@ func settleConflicts(t *testing.T, nodes []*appliance, alice, vera *browser) {
 	nodes[0].sees(t, 5)
 	mine, theirs := conflictOf(t, nodes[0], "twin")
 	path := paths.Conflict("ca", mine, theirs)
-	for _, from := range []string{"/coverage", paths.Key("ca", mine)} {
+	for _, from := range []string{"/keys?view=nodes", paths.Key("ca", mine)} {
 		if r := alice.get(from); !strings.Contains(r.body, `href="`+path+`"`) {
 			t.Errorf("%s does not lead to the conflict: %s", from, r.text())
 		}

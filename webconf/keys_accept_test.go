@@ -74,7 +74,7 @@ func TestAcceptKeys(t *testing.T) {
 		wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies and backups again")
 	alice.post(path+"/accept", "reason", "again").wants(t, http.StatusUnprocessableEntity, "already accepted")
 
-	for _, list := range []string{"/keys", "/coverage"} {
+	for _, list := range []string{"/keys", "/keys?view=nodes"} {
 		alice.get(list).has(t, `name="key" value="`+second.Key.Fingerprint+` ca"`, "Accept selected keys")
 		if strings.Contains(vera.get(list).body, "Accept selected keys") {
 			t.Errorf("%s offers an auditor to accept keys", list)
@@ -85,7 +85,7 @@ func TestAcceptKeys(t *testing.T) {
 	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").
 		wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
 	alice.post("/coverage/accept", "reason", "made for node1", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusSeeOther)
-	alice.get("/coverage").wants(t, http.StatusOK, "1 key cannot be copied.")
+	alice.get(paths.KeysByNode).wants(t, http.StatusOK, "1 key cannot be copied.")
 
 	c := newSocket(t, a.web)
 	var k coverage.KeyCoverage
@@ -108,7 +108,7 @@ func TestAcceptKeys(t *testing.T) {
 	if sum("true") != 3 || sum("false") != 0 || series["keyferry_keys_alone{node=node1 slot=ca}"] != 0 {
 		t.Errorf("metrics: %v", series)
 	}
-	alice.get("/coverage").wants(t, http.StatusOK, "3 keys are accepted as missing on other nodes")
+	alice.get(paths.KeysByNode).wants(t, http.StatusOK, "3 keys are accepted as missing on other nodes")
 
 	alice.follow(alice.post(path+"/report-again")).wants(t, http.StatusOK, "Keyferry cannot copy this key from node1")
 	var again coverage.KeyCoverage

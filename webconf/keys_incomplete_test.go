@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // renameByPages renames a key that both nodes have, in manual mode, and does what the pages then advise.
@@ -18,8 +19,8 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 	}
 
 	one.get("/alerts").wants(t, http.StatusOK, "The key issuing-ca is incomplete on node2.", "Create a certificate package on node1, and import it on node2.")
-	one.get("/coverage?show=incomplete").wants(t, http.StatusOK, "1 of 2 keys is incomplete on some nodes.", "issuing-ca")
-	if page := one.get("/coverage").text(); strings.Contains(page, "are on every node") {
+	one.get(paths.KeysByNode+"&show=incomplete").wants(t, http.StatusOK, "1 of 2 keys is incomplete on some nodes.", "issuing-ca")
+	if page := one.get(paths.KeysByNode).text(); strings.Contains(page, "are on every node") {
 		t.Errorf("the page is green: %s", page)
 	}
 
@@ -31,5 +32,7 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 	uploaded := two.upload("/sync/uploads", "package", "x.keyferry", one.get("/sync/packages/"+job.Result+"/file").body)
 	two.follow(uploaded).wants(t, http.StatusOK, "1 key to update", "Update 1 key")
 	two.post(uploaded.location() + "/import")
-	eventually(t, "the key is present again", func() bool { return strings.Contains(one.get("/coverage").text(), "All 2 keys are on every node.") })
+	eventually(t, "the key is present again", func() bool {
+		return strings.Contains(one.get(paths.KeysByNode).text(), "All 2 keys are on every node.")
+	})
 }

@@ -92,8 +92,7 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
 	list := []base.Page{
-		peoplepages.PeoplePageOf(listing.Request{}, people, "alice"),
-		{Name: "roles", Title: "Roles", Nav: "/roles", Data: peoplepages.NewRolesView()},
+		peoplepages.PeoplePageOf(listing.Request{}, people, "alice", true),
 		peoplepages.PersonFormOf(v, nil, "alice", failed("person", text)),
 		peoplepages.TemporaryPasswordPage(text, "secret", waitsFor(text)),
 	}

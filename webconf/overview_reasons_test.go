@@ -73,7 +73,7 @@ func TestPagesGiveReasons(t *testing.T) {
 	}
 
 	slots := func(v sit) base.Page {
-		return base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})}
+		return base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, "", listing.Request{})}
 	}
 
 	sync := func(v sit) base.Page {
@@ -150,7 +150,7 @@ func TestPagesGiveReasons(t *testing.T) {
 	}{
 		"a node lacks a key": {lacksKey, node2, []string{"needs attention", "The key key-001 of slot Slot01 is missing on node2.", `href="/coverage/Slot01/`}, nil},
 		"a node has incomplete keys": {func(v sit) { pagetest.SetPresence(v, "Slot01", coverage.Incomplete, "node2") }, node2,
-			[]string{"2 keys are incomplete on node2.", `href="/coverage?node=node2&show=gaps"`}, nil},
+			[]string{"2 keys are incomplete on node2.", `href="/keys?view=nodes&node=node2&show=gaps"`}, nil},
 		"a key was just renamed": {renamed(time.Second, coverage.WayDue), key,
 			[]string{"3 of 3", "Present on node1, node2 and node3.", "node2 still has its earlier name."}, []string{"differ between nodes", "Incomplete"}},
 		"overview after a rename": {renamed(time.Second, coverage.WayGoing), front,
@@ -161,7 +161,7 @@ func TestPagesGiveReasons(t *testing.T) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
 			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "")
 		}, front,
-			[]string{`<a href="/activate">Activate</a>`}, []string{"Show details"}},
+			[]string{`<a href="/slots?open=activation">Activate</a>`}, []string{"Show details"}},
 		"no address is allowed": {func(sit) {}, func(sit) base.Page {
 			return base.Page{Name: "outboundkinds", Nav: paths.Destinations, Data: outboundform.KindsView{}}
 		},
@@ -203,7 +203,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a node is away, and a key is missing": {func(v sit) { pagetest.TakeOffline(v, "node3"); lacksKey(v) }, front,
 			[]string{"4 <small>keys</small>", "1 missing, 3 not confirmed"}, []string{"of 4 complete"}},
 		"coverage, with a node away": {func(v sit) { pagetest.TakeOffline(v, "node3") },
-			func(v sit) base.Page { return keypages.NewCoveragePage(v, keypages.KeyRequest{}) },
+			func(v sit) base.Page { return keypages.NewKeysPage(v, keypages.KeyRequest{ByNode: true}) },
 			[]string{"4 keys on 2 of 3 nodes. Not confirmed on node3."}, []string{"on every node"}},
 		"all slots are closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", ""); pagetest.CloseEverywhere(v, "Slot02", "") }, front,
 			[]string{"4 <small>keys</small>", "4 not confirmed"}, []string{"of 4 complete"}},

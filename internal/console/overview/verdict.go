@@ -305,7 +305,7 @@ func formatCounts(shares []stateCount) string {
 
 func (s *survey) keyTile() Tile {
 	k := s.keys
-	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Unit: of(k.all, "complete")}
+	t := Tile{Title: "Key coverage", Path: paths.KeysByNode, Count: k.verified, Unit: of(k.all, "complete")}
 	rest := formatCounts(append(k.faults(), nonEmpty(stateCount{k.updating, "being updated"},
 		stateCount{k.unchecked, "in deactivated slots"}, stateCount{k.accepted, "accepted with gaps"})...))
 

@@ -75,14 +75,14 @@ var usualRemedies = map[*Kind]string{
 		"Keep its data directory if you [want it back](membership.md#removed-and-replaced-nodes).",
 	noMajority: "Start or reconnect the other nodes. If another alert names a cause, correct that. " +
 		"[Continue with one node alone](../guides/lost-quorum.md) only if the others are lost for good, because that can cost keys.",
-	notAdmitted:   `It gets no keys until a security officer has run "keyferry slots admit". In shared mode, the custodians admit it under Activation.`,
+	notAdmitted:   `It gets no keys until a security officer has run "keyferry slots admit". In shared mode, the custodians admit it under Slots.`,
 	reportOverdue: "Pages show old data for it. The alert names the cause: the HSM, the disk, or the connection to the other nodes.",
 	restartFailed: "The alert has the error, and says whether Keyferry tries again. Fix the problem, then restart the application from its page.",
 	restartPostponed: "The alert says what the restart waits for. " +
 		`To restart it anyway, use its page or "keyferry applications restart" on the node.`,
 	restoreUnfinished: `Work through the open items of "keyferry backup checklist". Keep all older backups until it is finished.`,
 	slotClosed: "If the alert says that the HSM did not show the token, first check that the right HSM is connected. " +
-		`Enter the authentication code under Activation or with "keyferry slots activate". In shared mode, enough custodians must take part.`,
+		`Enter the authentication code under Slots or with "keyferry slots activate". In shared mode, enough custodians must take part.`,
 	syslogFails: "The alert has the error. The entries wait on the disk until the server accepts them, [up to a limit](audit-log.md#syslog).",
 	twoClusters: "See [If there are two clusters](node-recovery.md#if-there-are-two-clusters).",
 }

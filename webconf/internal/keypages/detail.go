@@ -26,7 +26,7 @@ import (
 
 // A KeyView is the data of a key's page.
 type KeyView struct {
-	Key     coverageRow
+	Key     KeyRow
 	Details coverage.KeyDetails
 	Now     time.Time
 	Holder  string // a node on which the key can be used now, this one if possible; empty if there is none
@@ -116,7 +116,9 @@ func ShowKey(c *base.Call, f *base.Form) error {
 
 // NewKeyView returns the data of a key's page.
 func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
-	v := KeyView{Key: newCoverageRow(s, keyRowStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
+	v := KeyView{Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
+	v.Key = KeyRow{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}
+	v.Key.addNodes(s, false)
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), ActiveOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	order, _ := sealing.OrderOf(s.State, d.Slot, d.Key.Fingerprint)
