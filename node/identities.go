@@ -115,7 +115,7 @@ func describeCertificate(c, poc *x509.Certificate, now time.Time) Certificate {
 // judgeCertificate tells how a certificate of a node, or poc itself, stands at a moment.
 func judgeCertificate(c, poc *x509.Certificate, now time.Time) (CertState, string) {
 	what := "the identity certificate of " + c.Subject.CommonName
-	renew := "renew it there, under \"Cluster\", \"Trust\" or with \"keyferry identity renew\""
+	renew := "renew it there, under \"Cluster\", \"Settings\", \"Trust\" or with \"keyferry identity renew\""
 	if c.Equal(poc) {
 		what, renew = "the owner certificate", "replace the owner, under \"Replace keys\" or with \"keyferry identity replace-owner\""
 	}

@@ -34,7 +34,7 @@ func activateSlot(c *call, q api.CodeRequest) (slots.View, error) {
 }
 
 var errPassphraseOnNetwork = httperr.New(http.StatusForbidden, api.NotOnNetwork,
-	"a custodian's passphrase or smart card is not accepted with an API token: use it in WebConf under Activation, or run the command on a node")
+	"a custodian's passphrase or smart card is not accepted with an API token: use it in WebConf under Slots, or run the command on a node")
 
 func activateSlots(c *call, q api.ActivateSlotsRequest) (api.StartedJob, error) {
 	// Giving a share is an approval, and a token never approves.

@@ -252,7 +252,7 @@ var refusals = map[string]refusal{
 	"generation-gone": {Conflict, "slot %q has no shared code of generation %s any more"},
 	"outside": {Conflict,
 		"%s does not take part in slot %q yet, because its token is not admitted: " +
-			"a security officer has to let it take part first, or the custodians of the slot under Activation"},
+			"a security officer has to let it take part first, or the custodians of the slot under Slots"},
 	"origin-of-others": {Denied, "the keys come from slot %[2]q, and %[1]q may not work with its keys: ask somebody who may"},
 	"origin-guards": {Denied,
 		"the keys come from slot %s, whose purposes and accounts would apply to slot %q and do not allow this: " +
