@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,7 @@ type Filter struct {
 	Result string
 	Text   string // anywhere in the entry, in upper or lower case
 	Who    string // name of an actor, or ID of an API token
+	By     ActorGroup
 	Client string // name of a client that is the actor or the object
 	Node   string
 	Act    string
@@ -38,7 +40,11 @@ type Filter struct {
 func NewFilter(q api.AuditFilter) (f Filter, err error) {
 	trim := strings.TrimSpace
 	f = Filter{Result: trim(q.Result), Text: trim(q.Text), Who: trim(q.Who), Client: trim(q.Client), Node: trim(q.Node), Act: trim(q.Act),
-		Alerts: trim(q.Alerts) != ""}
+		By: ActorGroup(trim(q.By)), Alerts: trim(q.Alerts) != ""}
+	if f.By != "" && !slices.Contains(ActorGroups, f.By) {
+		return f, httperr.Invalid("entries can be by people, programs or nodes, but not by %q; to select by name, use the filter \"who\"", f.By)
+	}
+
 	if f.Since, err = audit.ParseMoment(trim(q.Since), false); err == nil {
 		f.Until, err = audit.ParseMoment(trim(q.Until), true)
 	}
@@ -52,7 +58,7 @@ func NewFilter(q api.AuditFilter) (f Filter, err error) {
 func ParseFilter(q url.Values) (Filter, error) {
 	return NewFilter(api.AuditFilter{
 		Result: q.Get("result"), Text: q.Get("text"), Who: q.Get("who"), Client: q.Get("client"), Node: q.Get("node"), Act: q.Get("act"),
-		Alerts: q.Get("alerts"), Since: q.Get("since"), Until: q.Get("until"),
+		By: q.Get("by"), Alerts: q.Get("alerts"), Since: q.Get("since"), Until: q.Get("until"),
 	})
 }
 
@@ -61,7 +67,7 @@ func (f Filter) Query() url.Values {
 	q := url.Values{}
 	for name, value := range map[string]string{
 		"text": f.Text, "result": f.Result, "who": f.Who, "client": f.Client, "node": f.Node, "act": f.Act,
-		"since": FormatBound(f.Since), "until": FormatBound(f.Until),
+		"by": string(f.By), "since": FormatBound(f.Since), "until": FormatBound(f.Until),
 	} {
 		if value != "" {
 			q.Set(name, value)
@@ -88,7 +94,7 @@ func FormatBound(t time.Time) string {
 func (f Filter) Matches(e fsm.Entry, extra string) bool {
 	switch {
 	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,
-		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "",
+		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "", f.By != "" && GroupOf(e) != f.By,
 		f.Client != "" && e.Object != "signing-client/"+f.Client && e.Actor != fsm.Actor{Kind: fsm.ByClient, Name: f.Client}, !f.covers(e):
 		return false
 	case f.Text == "", f.keys.finds(e, extra):

@@ -184,6 +184,14 @@ func (auditView) Results() []string {
 	return []string{fsm.Done, fsm.Refused, fsm.Failed, fsm.Started}
 }
 
+// Groups are the kinds of actors that can be filtered by.
+func (auditView) Groups() []auditlog.ActorGroup { return auditlog.ActorGroups }
+
+// CSVPath is the address of the file with all entries that the filter selects.
+func (v auditView) CSVPath() string {
+	return strings.TrimSuffix(csvPath+"?"+v.Filter.Query().Encode(), "?")
+}
+
 // Older says where the entries are that the page does not cover.
 func (v auditView) Older() string {
 	switch st := v.Status; {

@@ -12,6 +12,7 @@ import (
 func Routes() []base.Route {
 	return []base.Route{
 		base.Get("/audit", fsm.MayView, auditPage),
+		base.Get(csvPath, fsm.MayView, auditCSV),
 		base.Get("/audit/export", fsm.MayExportAudit, exportAuditPage),
 		base.Post("/audit/export", fsm.MayExportAudit, exportAudit),
 		base.Get(signaturePath, fsm.MayView, signaturePage),

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/spf13/cobra"
 )
 
@@ -44,6 +45,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 	c.PostRun = func(c *cobra.Command, _ []string) { noteUnlistedEntries(c.Context(), a, filter) }
 	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`, and the ends of the actions that began with it")
 	c.Flags().StringVar(&filter.Who, "who", "", "only entries by the person, node or API token with this `name` or ID")
+	c.Flags().StringVar(&filter.By, "by", "", "only entries by this `group`: people, programs (API tokens and clients) or nodes")
 	c.Flags().StringVar(&filter.Client, "client", "", "only what the client with this `name` has done, and what was done with it")
 	c.Flags().StringVar(&signature, "signature", "", "only the records of what is in this "+signatureUsage)
 	c.Flags().StringVar(&filter.Node, "node", "", "only entries of this `node`")
@@ -51,6 +53,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 	c.Flags().StringVar(&filter.Result, "result", "", "only with this `result`: started, done, refused or failed")
 	c.Flags().StringVar(&filter.Since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
+	base.SetChoices(c, "by", string(auditlog.People), string(auditlog.Programs), string(auditlog.Nodes))
 	base.SetChoices(c, "result", "started", "done", "refused", "failed")
 	base.SetChoices(c, "action", fsm.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")

@@ -1,0 +1,45 @@
+package webconf
+
+import (
+	"encoding/csv"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+)
+
+// TestAuditByPeople: the page and its file show what people did, in WebConf and on the command line, and nothing that nodes did.
+func TestAuditByPeople(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	a.slot(t, "CA", fsm.Generated)
+
+	kinds := func(query string) (list []string) {
+		rows, err := csv.NewReader(strings.NewReader(b.get("/audit.csv" + query).body)).ReadAll()
+		if err != nil || len(rows) == 0 {
+			t.Fatalf("%s: %q, %v", query, rows, err)
+		}
+		for _, row := range rows[1:] {
+			kind, _, _ := strings.Cut(row[slices.Index(rows[0], "actor")], "/")
+			list = append(list, kind)
+		}
+		slices.Sort(list)
+		return slices.Compact(list)
+	}
+
+	eventually(t, "the node has done something", func() bool { return slices.Equal(kinds("?by=nodes"), []string{fsm.ByNode}) })
+	if got := kinds("?by=people"); !slices.Equal(got, []string{fsm.ByAccount, fsm.ByConsole}) {
+		t.Errorf("the entries of people are by %q", got)
+	}
+
+	page := b.get("/audit?by=people")
+	page.has(t, `href="/audit.csv?by=people"`)
+	if text := page.text(); !strings.Contains(text, "root (command line)") || strings.Contains(text, "(automatic)") {
+		t.Errorf("the page of people: %s", text)
+	}
+	b.get("/audit.csv?by=alice").wants(t, http.StatusBadRequest, "people, programs or nodes")
+}

@@ -1,0 +1,49 @@
+package auditpages
+
+import (
+	"encoding/csv"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/webconf/internal/base"
+)
+
+const csvPath = "/audit.csv"
+
+// auditCSV sends the rows of all pages of the list, for spreadsheets. Unlike the export, the file is not signed and proves nothing.
+func auditCSV(c *base.Call) error {
+	f, err := auditlog.ParseFilter(c.QueryParams())
+	if err != nil {
+		return err
+	}
+
+	s := c.Glance()
+	rows, _ := AuditRowsOf(s.State, f, 0, len(s.State.Audit))
+	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
+	httpserve.Attach(c, fmt.Sprintf("audit-%s-%s.csv", s.Node, s.Now.UTC().Format("20060102-150405")))
+	c.Response().WriteHeader(http.StatusOK)
+	return writeCSV(c.Response(), rows)
+}
+
+func writeCSV(out io.Writer, rows []AuditRow) error {
+	w := csv.NewWriter(out)
+	w.Write([]string{"seq", "time", "node", "by", "actor", "api_token", "action", "object", "result", "alert", "detail"})
+	for _, r := range rows {
+		record := []string{strconv.FormatUint(r.Seq, 10), r.Time.UTC().Format(time.RFC3339), r.Node, string(auditlog.GroupOf(r.Entry)),
+			r.Actor.String(), r.Actor.Token, r.Act, r.Object, r.Result, r.Alert, strings.Trim(r.Intent+"\n"+r.Detail, "\n")}
+		for i, cell := range record {
+			record[i] = text.Cell(cell)
+		}
+		w.Write(record)
+	}
+
+	w.Flush()
+	return w.Error() // also that of an earlier Write
+}
