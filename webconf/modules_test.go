@@ -92,7 +92,7 @@ func TestRegisterModule(t *testing.T) {
 	b.follow(b.post("/new-slot", "label", "CA", "module", "rack-2", "mode", fsm.Generated, "sync", fsm.ByHand)).wants(t, http.StatusOK, "Slot CA is ready")
 	root := b.post("/slots/CA/new-key", "label", "root", "type", "ec-p384", "certificate", "yes").location()
 	b.follow(b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.")
-	b.get("/hsm").wants(t, http.StatusOK, "1 of 1 slot connected, 1 active", "module rack-2 on node1")
+	b.get("/hsm").wants(t, http.StatusOK, "1 of 1 token connected, 1 active", "module rack-2 on node1")
 	b.post("/hsm/modules/rack-2/remove").wants(t, http.StatusUnprocessableEntity, "use module rack-2: CA")
 	b.post("/hsm/modules/softhsm", "nickname", "X").wants(t, http.StatusNotFound)
 	b.follow(b.post("/hsm/modules/rack-2", "nickname", "Rack 3")).wants(t, http.StatusOK, "Rack 3")
@@ -105,7 +105,7 @@ func TestRegisterModule(t *testing.T) {
 		t.Errorf("the slot of a disabled module: %+v, %v", s, err)
 	}
 
-	b.get("/hsm").wants(t, http.StatusOK, "0 of 1 slot connected", "(Rack 3)", "Enable the module")
+	b.get("/hsm").wants(t, http.StatusOK, "0 of 1 token connected", "(Rack 3)", "Enable the module")
 	b.get("/alerts").wants(t, http.StatusOK, "Slot CA is not working on node1", "an administrator has disabled it")
 	open := func(m *node.Member) {
 		t.Helper()

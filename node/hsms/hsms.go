@@ -3,12 +3,14 @@ package hsms
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // An Overview lists the HSMs of all nodes.
@@ -17,6 +19,11 @@ type Overview struct {
 	Connected int   `json:"connected"`
 	Open      int   `json:"open"`
 	HSMs      []HSM `json:"hsms"`
+}
+
+// Text returns the counts in words. It speaks of tokens, because a slot has one on each of its nodes.
+func (o Overview) Text() string {
+	return fmt.Sprintf("%d of %s connected, %d active", o.Connected, text.Plural(o.Slots, "token"), o.Open)
 }
 
 // An HSM is the device behind one PKCS#11 module of a node.

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -138,10 +139,24 @@ func (b Backups) allLocal() Problem {
 	if len(b.Coverage.Keys) > 0 {
 		p.Severity = Warn
 	}
+	if names := b.localDestinations(); len(names) > 0 {
+		p = p.addRemedy("%s %s on the machine of a node, and so %s not count.", inflect(len(names), "The destination ", "The destinations ")+some(names),
+			words.Are(len(names)), inflect(len(names), "does", "do"))
+	}
 	if list := b.Coverage.Carried; len(list) > 0 {
 		p = withCarryRemedy(p.withText("The carried backup no longer counts. %s", list[0].Why()))
 	}
 	return p
+}
+
+// localDestinations names the destinations on the machines of nodes that people have added, and may take for remote ones.
+func (b Backups) localDestinations() (names []string) {
+	for _, r := range b.Rows {
+		if r.Local && r.Target != backups.BuiltIn && !slices.Contains(names, r.Target) {
+			names = append(names, r.Target)
+		}
+	}
+	return names
 }
 
 // keysAre returns a sentence about some keys that names the first ones.

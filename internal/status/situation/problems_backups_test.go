@@ -138,3 +138,11 @@ func TestPendingBackup(t *testing.T) {
 		}
 	}
 }
+
+// The alert names a destination that does not count, because its owner may take it for a remote one.
+func TestLocalDestinationIsNamed(t *testing.T) {
+	b := Backups{Rows: []BackupRow{{BackupRun: fsm.BackupRun{Target: "local", Local: true}}, {BackupRun: fsm.BackupRun{Target: "nas", Local: true}}}}
+	if remedy := b.allLocal().Remedy; !strings.Contains(remedy, "The destination nas is on the machine of a node, and so does not count.") {
+		t.Errorf("the remedy is %q", remedy)
+	}
+}

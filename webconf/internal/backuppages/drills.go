@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/drills"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -33,6 +34,8 @@ type DrillView struct {
 	Choice BackupChoice
 	Open   *restore.Opened // waits for smart cards
 	Prompt *cardprompt.Prompt
+
+	best string // the stored backup that is selected at first; the list is in the order of time
 }
 
 func drillPage(c *base.Call) error {
@@ -40,7 +43,7 @@ func drillPage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Show(DrillPageOf(v, nil))
+	return c.Show(DrillPageOf(v, base.NewForm("backup", map[string]string{"stored": v.best})))
 }
 
 func listDrills(c *base.Call) (DrillView, error) {
@@ -50,7 +53,13 @@ func listDrills(c *base.Call) (DrillView, error) {
 	}
 	v := DrillView{List: DrillList(r, c.Member.State())}
 	if c.May(fsm.MayDrill, fsm.AnySlot) {
-		v.Choice = offerBackups(c, paths.Drills, situation.NewBackups(c.Look()).ForDrill)
+		v.Choice = offerBackups(c, paths.Drills, func(list []backups.Stored, most int) []backups.Stored {
+			list = situation.NewBackups(c.Look()).ForDrill(list, most)
+			if len(list) > 0 {
+				v.best = list[0].Path()
+			}
+			return backups.Newest(list, most)
+		})
 	}
 	return v, nil
 }

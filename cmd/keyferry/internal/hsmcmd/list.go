@@ -66,5 +66,5 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 		}
 	}
 
-	row(fmt.Sprintf("%d of %s connected, %d active", o.Connected, base.Count(o.Slots, "slot"), o.Open))
+	row(o.Text())
 }

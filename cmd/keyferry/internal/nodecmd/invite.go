@@ -38,17 +38,17 @@ func showInvitation(a *base.App, i api.Invitation, err error) error {
 		return err
 	}
 	err = a.Print(i, func(row func(...any)) {
-		row("Run on the new node", i.Command())
+		row("Invitation to paste", i.Text())
 		if i.Certified {
 			row("First", "run \"keyferry identity gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
 		}
-		row("Invitation code", i.Code)
 		until := "until " + i.Expires.UTC().Format(time.RFC3339)
 		if i.Waits != "" {
 			until = fmt.Sprintf("for %s once it is approved", time.Duration(i.Seconds)*time.Second)
 		}
 		row("Valid for", cmp.Or(i.Node, "any name")+", "+until)
-		row("Invitation to paste", i.Text())
+		row("Or run on the new node", i.Command())
+		row("Invitation code", i.Code)
 	})
 	if err == nil && i.Waits != "" { // not done yet, so no success
 		return errors.New(i.Waits)
