@@ -108,7 +108,7 @@ func TestAcceptKeys(t *testing.T) {
 	if sum("true") != 3 || sum("false") != 0 || series["keyferry_keys_alone{node=node1 slot=ca}"] != 0 {
 		t.Errorf("metrics: %v", series)
 	}
-	alice.get(paths.KeysByNode).wants(t, http.StatusOK, "3 keys are accepted as missing on other nodes")
+	alice.get(paths.KeysByNode).wants(t, http.StatusOK, "3 keys accepted with gaps")
 
 	alice.follow(alice.post(path+"/report-again")).wants(t, http.StatusOK, "Keyferry cannot copy this key from node1")
 	var again coverage.KeyCoverage

@@ -19,7 +19,7 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 	}
 
 	one.get("/alerts").wants(t, http.StatusOK, "The key issuing-ca is incomplete on node2.", "Create a certificate package on node1, and import it on node2.")
-	one.get(paths.KeysByNode+"&show=incomplete").wants(t, http.StatusOK, "1 of 2 keys is incomplete on some nodes.", "issuing-ca")
+	one.get(paths.KeysByNode+"&show=incomplete").wants(t, http.StatusOK, "2 keys: 1 complete, 1 incomplete on node2.", "issuing-ca")
 	if page := one.get(paths.KeysByNode).text(); strings.Contains(page, "are on every node") {
 		t.Errorf("the page is green: %s", page)
 	}

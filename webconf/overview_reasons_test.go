@@ -191,7 +191,8 @@ func TestPagesGiveReasons(t *testing.T) {
 			v.State.Nodes["node2"] = n
 		}, node2, []string{"node2 still runs an older version"}, nil},
 		"missing and unconfirmed keys": {func(v sit) { pagetest.TakeOffline(v, "node3"); withoutSlot(v, "Slot02", "node3"); lacksKey(v) }, front,
-			[]string{"All 4 keys are usable, but 1 is missing and 1 is not confirmed on some nodes.", "2 <small>of 4 complete", "1 missing, 1 not confirmed"}, nil},
+			[]string{"All 4 keys are usable, but 1 is missing on node2 and 1 is not confirmed on node3.", "4 <small>keys</small>",
+				"2 complete, 1 missing on node2, 1 not confirmed on node3"}, nil},
 		"backups without codes and accounts": {func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
 				runs[0].Codes = "old"
@@ -199,14 +200,14 @@ func TestPagesGiveReasons(t *testing.T) {
 			}
 		}, front, []string{"Not backed up: current authentication codes and latest changes to accounts"}, []string{"Incomplete"}},
 		"a node is away": {func(v sit) { pagetest.TakeOffline(v, "node3") }, front,
-			[]string{"4 <small>keys on 2 of 3 nodes", "Not confirmed on node3"}, []string{"of 4 complete"}},
+			[]string{"4 <small>keys</small>", "Not confirmed on node3"}, []string{"of 4 complete"}},
 		"a node is away, and a key is missing": {func(v sit) { pagetest.TakeOffline(v, "node3"); lacksKey(v) }, front,
-			[]string{"4 <small>keys</small>", "1 missing, 3 not confirmed"}, []string{"of 4 complete"}},
+			[]string{"4 <small>keys</small>", "1 missing on node2, 3 not confirmed on node3"}, []string{"of 4 complete"}},
 		"coverage, with a node away": {func(v sit) { pagetest.TakeOffline(v, "node3") },
 			func(v sit) base.Page { return keypages.NewKeysPage(v, keypages.KeyRequest{ByNode: true}) },
-			[]string{"4 keys on 2 of 3 nodes. Not confirmed on node3."}, []string{"on every node"}},
+			[]string{"4 keys not confirmed on node3."}, []string{"on every node"}},
 		"all slots are closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", ""); pagetest.CloseEverywhere(v, "Slot02", "") }, front,
-			[]string{"4 <small>keys</small>", "4 not confirmed"}, []string{"of 4 complete"}},
+			[]string{"4 <small>keys</small>", "In a closed slot"}, []string{"of 4 complete"}},
 		"a node without slots": {func(v sit) { withoutSlot(v, "Slot01", "node3"); withoutSlot(v, "Slot02", "node3") }, front,
 			[]string{"No slots: node3", "None on node3", `href="/on/node3/add-slots"`}, []string{"All healthy", "On all their nodes"}},
 		"a slot on one node": {onlyOnNode1, front,
@@ -219,7 +220,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		"different modes": {func(v sit) { v.Slots[0].Mode = fsm.Manual }, front,
 			[]string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
 		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
-		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
+		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"Not confirmed on node3"}, nil},
 		"sync, with a slot on one node": {onlyOnNode1, sync, []string{"Slot not on node2 and node3"}, []string{"Not known"}},
 		"one copy and no backup":        {onlyOnNode1, alerts, []string{"Create the slot on a second node and copy it there, or include it in a backup"}, nil},
 		"one copy and a backup": {func(v sit) { onlyOnNode1(v); backUpKey(v, v.Coverage[0]) }, alerts,

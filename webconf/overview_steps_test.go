@@ -66,7 +66,7 @@ func TestFirstSteps(t *testing.T) {
 			v.Coverage = nil
 		}, "3 open /new-slot, 4 open , 6 open "},
 		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
-		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots, 4 unconfirmed /keys"},
+		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots"},
 
 		"no recovery code":     {func(v sit) { v.State.Backup = fsm.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
 		"backups on the nodes": {runs(func(r *fsm.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},

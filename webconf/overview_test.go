@@ -41,37 +41,37 @@ func TestOverview(t *testing.T) {
 			for _, runs := range v.State.Backup.Runs {
 				runs[0].Local = true
 			}
-		}, "warn: All 4 keys are usable. Some backups are on the nodes only.", "ok ok ok warn", "ok ok ok", []string{"note backups_local"}},
+		}, "warn: All 4 keys are usable. No backup is stored on another machine.", "ok ok ok warn", "ok ok ok", []string{"note backups_local"}},
 		"offline, with late backups": {func(v *situation.Situation) {
 			pagetest.TakeOffline(v, "node3")
 			v.State.Backup.Runs["node3"][0].Good = v.Now.Add(-5 * 24 * time.Hour)
-		}, "warn: All 4 keys are usable, but not confirmed on some nodes. All are backed up.", "bad warn mute ok", "ok ok bad",
+		}, "warn: All 4 keys are usable, but not confirmed on node3. All are backed up.", "bad warn mute ok", "ok ok bad",
 			[]string{"node_offline > backup_fails"}},
 		"no majority": {func(v *situation.Situation) { pagetest.TakeOffline(v, "node2", "node3"); v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad warn mute mute", "bad bad bad", []string{"no_majority > node_offline node_offline"}},
 		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad mute mute mute", "bad mute mute", []string{"no_majority"}},
 		"after a power cut": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "") },
-			"bad: 2 of 4 keys are not usable on any node. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
+			"bad: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
 			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
-		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
+		}, "bad: 2 keys are usable, and 2 are in a closed slot. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
 			[]string{"slot_closed > keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			k.Stays = true
 			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
-		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. 1 key is in no backup.", "warn ok bad warn", "ok warn ok",
+		}, "warn: All 4 keys are usable, but 1 is missing on node2. 1 key is in no backup.", "warn ok bad warn", "ok warn ok",
 			[]string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
-			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
+			"ok: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
 		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "account/alice")
 			pagetest.TakeOffline(v, "node3")
 			v.Coverage[slices.IndexFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })].Holders = []string{"node3"}
-		}, "bad: 1 of 4 keys is not usable on any node. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline", "note slot_closed"}},
+		}, "bad: 1 of 4 keys is not usable on any node, and 1 is in a closed slot. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline", "note slot_closed"}},
 		"a node never had a slot": {func(v *situation.Situation) {
 			delete(v.State.Slots["Slot01"].Seats, "node3")
 			pagetest.SetPresence(v, "Slot01", coverage.SlotDown, "node3")
@@ -80,7 +80,7 @@ func TestOverview(t *testing.T) {
 			k := v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			v.Waiting = []keysync.Waiting{{Slot: k.Slot, Releases: []keysync.WaitingKey{{Key: k.Key, Nodes: []string{"node2"}}}}}
-		}, "warn: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok warn ok", "ok warn ok",
+		}, "warn: All 4 keys are usable, but 1 is missing on node2. All are backed up.", "warn ok warn ok", "ok warn ok",
 			[]string{"keys_await_release > keys_missing"}},
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
@@ -92,7 +92,7 @@ func TestOverview(t *testing.T) {
 			seat := v.State.Slots["Slot01"].Seats["node2"]
 			seat.State = fsm.Broken
 			v.State.Slots["Slot01"].Seats["node2"] = seat
-		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok",
+		}, "bad: All 4 keys are usable, but 2 are not confirmed on node2. All are backed up.", "bad warn mute ok", "bad bad ok",
 			[]string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
 			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
@@ -175,7 +175,7 @@ func TestOverviewOfAcceptedGap(t *testing.T) {
 	k.Accepted = &fsm.Acceptance{}
 	v.Summary = coverage.Summarize(v.Coverage)
 	o := overview.Of(v, v.Alerts())
-	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Count != 1 || tile.Mark.Word != "1 accepted with gaps" || copies.Mark.Tone == "ok" {
+	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Text() != "2 keys: 1 complete, 1 accepted with gaps" || copies.Mark.Tone == "ok" {
 		t.Errorf("%+v, %+v", tile, copies)
 	}
 }

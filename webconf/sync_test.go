@@ -262,9 +262,9 @@ func TestCopiesOfASlot(t *testing.T) {
 		{coverage.Removed, false, "", "1 key missing", 0},
 		{coverage.NotExtractable, false, "sealed", "1 key missing", 0},
 		{coverage.Incomplete, true, "", "1 key incomplete", 0},
-		{coverage.Unknown, true, "", "Not known", 0},
-		{coverage.Unknown, false, "", "Not known", 1},
-		{coverage.SlotDown, false, "sealed", "Not known", 0},
+		{coverage.Unknown, true, "", "Not confirmed", 0},
+		{coverage.Unknown, false, "", "Not confirmed", 1},
+		{coverage.SlotDown, false, "sealed", "Not confirmed", 0},
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
 		k := &v.Coverage[0]

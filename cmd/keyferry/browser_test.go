@@ -185,7 +185,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.screenshot("story-2-slots")
 	b.visit(d.Nodes[0].WebConf + "/coverage")
 	b.see(demo.RootLabel)
-	b.see("missing on some nodes")
+	b.see("missing on node2 and node3")
 	b.see("Only on node1")
 	b.screenshot("story-3-coverage")
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -84,6 +85,12 @@ type SlotCount struct {
 	Active int `json:"active"` // The slots that are active.
 	Total  int `json:"total"`  // All slots.
 }
+
+// GetOverview returns the verdict and the figures that WebConf shows on its overview, as text for people. For numbers, use the status or the metrics.
+var GetOverview = declare[figures.Lines](Spec{
+	Name: "GetOverview", Summary: "Get the overview of the cluster",
+	Method: get, Path: "/overview", May: fsm.MayView, Reach: Network,
+}, None{})
 
 // ListAlerts returns the problems of all nodes that are online, the most urgent first. The status has only those that this node detects.
 var ListAlerts = declare[[]situation.Problem](Spec{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
@@ -16,6 +17,7 @@ import (
 func statusRoutes() []route {
 	return []route{
 		handle(api.GetStatus, getStatus),
+		handle(api.GetOverview, getOverview),
 		handle(api.ListAlerts, listAlerts),
 		handle(api.GetLog, getLog),
 		handle(api.Reload, reload),
@@ -69,6 +71,11 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 		s.Clock = &api.NodeClock{Ahead: c.Ahead.Seconds(), Within: c.Within.Seconds(), Past: c.Past(v.ClockLimit)}
 	}
 	return s
+}
+
+func getOverview(c *call, _ api.None) (figures.Lines, error) {
+	v := c.situation()
+	return figures.Of(v, v.Alerts()).Lines(), nil
 }
 
 func listAlerts(c *call, _ api.None) ([]situation.Problem, error) {

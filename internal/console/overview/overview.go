@@ -1,5 +1,5 @@
-// Package overview summarizes a cluster for the console: whether its keys are usable and backed up, and what waits for users. A tone
-// is "ok" only for what was verified in a current state, by a current comparison.
+// Package overview arranges the figures of a cluster for the console, and lists what waits for users. The counts and the verdict come from
+// package figures.
 package overview
 
 import (
@@ -9,8 +9,10 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Tones, the worst first.
@@ -20,15 +22,6 @@ const (
 	mute = words.Mute // unknown, or not applicable
 	ok   = words.OK
 )
-
-func severity(tone string) int { return slices.Index([]string{ok, mute, warn, bad}, tone) }
-
-func worse(a, b string) string {
-	if severity(b) > severity(a) {
-		return b
-	}
-	return a
-}
 
 // An Overview is the whole cluster on one screen.
 type Overview struct {
@@ -47,31 +40,24 @@ type Overview struct {
 // A Tile is one figure of the cluster.
 type Tile struct {
 	Title, Path string
-	Count       int
-	Unit        string     // follows the count, such as "of 3 online"; empty if there is nothing to count
-	Mark        words.Mark // its word qualifies the figure
+	figures.Figure
 }
 
 // A Node is a row of the table of nodes.
 type Node struct {
-	Name          string
-	Mark          words.Mark
-	Online        bool
-	Active, Slots int
-	AddSlots      string // where it gets the slots of the others, if it has none
+	figures.Node
+	AddSlots string // where it gets the slots of the others, if it has none
 }
 
 // A Slot is a row of the table of slots.
 type Slot struct {
 	Label            string
 	Mode             string              // empty if the nodes differ
+	Mixed            bool                // the nodes have the slot in different authentication modes
 	Absent           situation.SomeNodes // that do not have the slot, which may be intended
 	Keys             int
 	Active           Cell
 	Copies, BackedUp Cell
-
-	// The numbers of nodes on which the slot is active, on which it was deactivated on purpose, and that have it at all.
-	activeOn, deactivated, seats int
 }
 
 // A Cell is a figure in a table, with what its tone means.
@@ -80,182 +66,145 @@ type Cell struct {
 	Meaning string
 }
 
-// Mixed reports whether the nodes have the slot in different authentication modes.
-func (s Slot) Mixed() bool { return s.Mode == "" && s.seats > 0 }
-
-func (s Slot) tone() string { return worse(s.Active.Tone, worse(s.Copies.Tone, s.BackedUp.Tone)) }
+// trouble orders the rows. It is highest for the worst.
+func (s Slot) trouble() int {
+	tone := figures.Worse(s.Active.Tone, figures.Worse(s.Copies.Tone, s.BackedUp.Tone))
+	if s.Mixed {
+		tone = figures.Worse(tone, mute)
+	}
+	return figures.Severity(tone)
+}
 
 // A survey holds the data from which the parts of an overview are computed.
 type survey struct {
 	*situation.Situation
+	figures *figures.Cluster
 	backups situation.Backups
-	seats   map[string]map[string]seatState // by slot and node
-	modes   map[string]string               // authentication modes, of the slots that have the same one on all nodes
-	keys    tally                           // of the whole cluster
-	bySlot  map[string]*tally
-
-	backupFollows bool // the backups lack only what has just changed
 }
 
 // Of summarizes a situation with its alerts.
 func Of(v *situation.Situation, alerts []situation.Alert) Overview {
-	s := &survey{Situation: v, backups: situation.NewBackups(v)}
-	s.backupFollows = s.awaitsBackup(alerts)
-	s.readSeats()
-	s.countKeys()
-	o := Overview{Verdict: s.verdict(alerts), Nodes: s.nodeRows(alerts), Slots: s.slotRows(), Keys: s.keys.all, Backups: s.backups.Code != nil}
-	o.survey = s
-
-	o.Ceremony = v.Ceremony()
+	f := figures.Of(v, alerts)
+	s := &survey{Situation: v, figures: f, backups: f.Backups.Backups}
+	o := Overview{Verdict: f.Verdict, Slots: s.slotRows(), Keys: f.Keys.All, Backups: f.Backups.Code != nil, Ceremony: f.Ceremony, survey: s}
 	if o.Ceremony != nil {
-		o.Verdict = s.ceremonyVerdict(*o.Ceremony, alerts)
-		o.Nodes = nil
 		return o
 	}
 
-	o.Tiles = []Tile{s.nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
-	o.Tiles[3].Mark = s.unlessFollowing(o.Tiles[3].Mark)
-	if !v.Verified() {
-		for i := 1; i < len(o.Tiles); i++ {
-			if o.Tiles[i].Mark.Tone == ok {
-				o.Tiles[i].Mark = mark(mute, "May be outdated")
-			}
-		}
+	keysPath := "/coverage"
+	if f.Keys.Vanished > 0 {
+		keysPath = paths.Vanished
+	}
+
+	o.Nodes = s.nodeRows()
+	o.Tiles = []Tile{
+		{"Nodes", "/cluster", f.NodeFigure()},
+		{"Slots", "/slots", f.SlotFigure()},
+		{"Key coverage", keysPath, f.KeyFigure()},
+		{"Backup coverage", paths.Backups, f.BackupFigure()},
 	}
 	return o
 }
 
-func mark(tone, word string) words.Mark {
-	return words.Mark{Tone: tone, Icon: map[string]string{ok: "ok", mute: "unknown", warn: "warn", bad: "alert"}[tone], Word: word}
-}
-
-// neutral marks a state that is intended, but not verified.
-func neutral(word string) words.Mark { return words.Mark{Tone: mute, Icon: "info", Word: word} }
-
 // cell returns a Cell, which is never green if the data is stale.
-func (s *survey) cell(m words.Mark, meaning string) Cell {
-	if m.Tone == ok && !s.Verified() {
-		return Cell{mark(mute, m.Word), "may be outdated"}
+func (s *survey) cell(tone, figure, meaning string) Cell {
+	if tone == ok && !s.Verified() {
+		return Cell{figures.Mark(mute, figure), "may be outdated"}
 	}
-	return Cell{m, meaning}
+	return Cell{figures.Mark(tone, figure), meaning}
 }
 
-func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
-	marks := s.NodeMarks(alerts)
-	bare := s.withoutSlots()
-	for _, name := range s.Names() {
-		n := Node{Name: name, Mark: marks[name], Online: s.Seen[name].Answers}
-		n.Active, n.Slots = s.Seats(name)
-		if slices.Contains(bare, name) {
-			n.AddSlots = AddSlotsPath(s.Situation, name)
-			if n.Mark.Tone == ok { // it works, but cannot take over from the others
-				n.Mark = neutral("no slots")
-			}
-		}
-		list = append(list, n)
-	}
+func neutralCell(figure, meaning string) Cell { return Cell{figures.Neutral(figure), meaning} }
 
-	slices.SortStableFunc(list, func(a, b Node) int { return severity(b.Mark.Tone) - severity(a.Mark.Tone) })
+func (s *survey) nodeRows() (list []Node) {
+	for _, n := range s.figures.Nodes {
+		row := Node{Node: n}
+		if slices.Contains(s.figures.Bare, n.Name) {
+			row.AddSlots = AddSlotsPath(s.Situation, n.Name)
+		}
+		list = append(list, row)
+	}
 	return list
 }
 
 func (s *survey) slotRows() (list []Slot) {
-	for _, label := range s.SlotLabels() {
-		t := s.bySlot[label]
-		row := Slot{Label: label, Mode: s.modes[label], Keys: t.all, seats: len(s.seats[label])}
-		if row.seats > 0 {
-			row.Absent = slices.DeleteFunc(s.Names(), func(name string) bool { _, has := s.seats[label][name]; return has })
+	for _, slot := range s.figures.Slots {
+		row := Slot{Label: slot.Label, Mode: slot.Mode, Mixed: slot.Mixed(), Keys: slot.Keys.All,
+			Active: s.activeCell(slot), Copies: s.copiesCell(slot.Keys), BackedUp: s.backupCell(slot.Label)}
+		if slot.Tokens() > 0 {
+			row.Absent = slot.Absent
 		}
-
-		for _, state := range s.seats[label] {
-			switch state {
-			case active:
-				row.activeOn++
-			case deactivated:
-				row.deactivated++
-			}
-		}
-
-		row.Active = s.activeCell(row)
-		row.Copies = s.copiesCell(t)
-		row.BackedUp = s.backupCell(row.Label, t)
-		row.BackedUp.Mark = s.unlessFollowing(row.BackedUp.Mark)
+		row.BackedUp.Mark = s.figures.Backups.UnlessFollowing(row.BackedUp.Mark)
 		list = append(list, row)
 	}
 
-	trouble := func(s Slot) int {
-		if s.Mixed() {
-			return max(severity(s.tone()), severity(mute))
-		}
-		return severity(s.tone())
-	}
-
-	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
+	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(b.trouble(), a.trouble()) })
 	return list
 }
 
-func (s *survey) activeCell(row Slot) Cell {
-	figure := fmt.Sprintf("%d of %d", row.activeOn, row.seats)
-	switch {
-	case row.seats == 0:
-		return Cell{mark(warn, "No node"), "no node has this slot"}
-	case row.activeOn == row.seats && len(row.Absent) > 0:
-		return Cell{neutral(figure), "active on the nodes that have it"}
-	case row.activeOn == row.seats:
-		return s.cell(mark(ok, figure), "active on all nodes")
-	case row.activeOn+row.deactivated == row.seats:
-		return Cell{neutral(figure), "deactivated on purpose"}
-	case row.activeOn == 0 && row.deactivated == 0:
-		return Cell{mark(bad, figure), "not active on any node that is online"}
+func (s *survey) activeCell(slot figures.Slot) Cell {
+	figure := fmt.Sprintf("%d of %d", len(slot.Active), slot.Tokens())
+	switch tone := slot.Tone(); {
+	case slot.Tokens() == 0:
+		return s.cell(tone, "No node", "no node has this slot")
+	case tone == ok:
+		return s.cell(tone, figure, "active on all nodes")
+	case tone == mute && len(slot.Resting) == 0:
+		return neutralCell(figure, "active on the nodes that have it")
+	case tone == mute:
+		return neutralCell(figure, "closed on purpose")
+	case tone == bad:
+		return s.cell(tone, figure, "not active on any node that is online")
 	}
 
-	return Cell{mark(warn, figure), "closed or not known on some nodes"}
+	return s.cell(warn, figure, "closed or not known on some nodes")
 }
 
-func (s *survey) copiesCell(t *tally) Cell {
-	figure := strconv.Itoa(t.fewest)
-	switch {
-	case t.vanished > 0:
-		return Cell{mark(bad, "0"), "keys have vanished"}
-	case t.all == 0:
+func (s *survey) copiesCell(k situation.KeyCounts) Cell {
+	figure := strconv.Itoa(k.Fewest)
+	switch closed := k.Closed + k.PartlyClosed.Count; {
+	case k.Vanished > 0:
+		return s.cell(bad, "0", "keys have vanished")
+	case k.All == 0:
 		return Cell{}
-	case t.missing+t.incomplete > 0:
-		return Cell{mark(warn, figure), "keys are missing or incomplete on some nodes"}
-	case t.atRisk > 0:
-		return Cell{mark(warn, figure), "keys have only one copy"}
-	case t.updating > 0 && t.unconfirmed+t.unchecked == 0:
-		return Cell{neutral(figure), "a change is being copied to other nodes"}
-	case t.verified+t.accepted < t.all:
-		return Cell{mark(mute, figure), "as last reported; some copies cannot be checked now"}
-	case t.accepted > 0:
-		return Cell{neutral(figure), "keys are accepted as missing on some nodes"}
-	case t.hidden > 0:
-		return Cell{neutral("By HSM"), "only the HSM knows how many copies it keeps"}
-	case t.fewest == 1:
-		return Cell{neutral(figure), "keys have only one copy"}
+	case k.Missing.Count+k.Incomplete.Count > 0:
+		return s.cell(warn, figure, "keys are missing or incomplete on some nodes")
+	case k.AtRisk > 0:
+		return s.cell(warn, figure, "keys have only one copy")
+	case k.Unconfirmed.Count > 0:
+		return s.cell(mute, figure, "as last reported; some copies cannot be checked now")
+	case closed > 0:
+		return neutralCell(figure, "as last seen before the slot was closed")
+	case k.Updating > 0:
+		return neutralCell(figure, "a change is being copied to other nodes")
+	case k.Accepted > 0:
+		return neutralCell(figure, "keys are accepted as missing on some nodes")
+	case k.Hidden > 0:
+		return neutralCell("By HSM", "only the HSM knows how many copies it keeps")
+	case k.Fewest == 1:
+		return neutralCell(figure, "keys have only one copy")
 	}
 
-	return s.cell(mark(ok, figure), "each key is on all its nodes")
+	return s.cell(ok, figure, "each key is on all its nodes")
 }
 
-func (s *survey) backupCell(slot string, t *tally) Cell {
-	all := t.backupTotal()
-	n := t.backups
-	figure := fmt.Sprintf("%d of %d", n[catalog.Good]+n[catalog.Local], all)
+func (s *survey) backupCell(slot string) Cell {
+	n := s.figures.Backups.BySlot[slot]
+	figure := fmt.Sprintf("%d of %d", n.BackedUp(), n.Total())
 	switch {
-	case all == 0:
+	case n.Total() == 0:
 		return Cell{}
 	case n[catalog.Unknown] > 0:
-		return Cell{mark(mute, "Not known"), "older nodes do not report their backups"}
+		return s.cell(mute, "Not known", "older nodes do not report their backups")
 	case n[catalog.Missing]+n[catalog.Outdated] > 0:
-		return Cell{mark(warn, figure), "keys lack a current backup"}
+		return s.cell(warn, figure, "keys lack a current backup")
 	case slices.ContainsFunc(s.backups.Coverage.Incomplete, func(l catalog.Listing) bool { return l.Slot == slot }):
-		return Cell{mark(warn, figure), "an HSM may have further keys that it does not list"}
+		return s.cell(warn, figure, "an HSM may have further keys that it does not list")
 	case n[catalog.Local] > 0:
-		return Cell{mark(warn, figure), "backed up on the nodes only"}
+		return s.cell(warn, figure, "backed up on the nodes only")
 	case n[catalog.Accepted] > 0:
-		return Cell{neutral(figure), "the others are accepted without a backup"}
+		return neutralCell(figure, "the others are accepted without a backup")
 	}
 
-	return s.cell(mark(ok, figure), "backed up on another machine")
+	return s.cell(ok, figure, "backed up on another machine")
 }

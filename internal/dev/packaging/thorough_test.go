@@ -154,7 +154,7 @@ func runDemo(t *testing.T, program string) demoNode {
 	var status string
 	if !await.Within(2*time.Minute, func() bool {
 		status = run(t, "/", program, "status", "--socket", first.Socket)
-		return strings.Contains(status, "5, of which 5 on every node") || strings.Contains(status, "6, of which 6 on every node") // with the PKCS#11 client's
+		return strings.Contains(status, "5 of 5 complete") || strings.Contains(status, "6 of 6 complete") // with the PKCS#11 client's
 	}) {
 		t.Errorf("the example keys are not on every node:\n%s", status)
 	}

@@ -30,6 +30,8 @@ type OverviewView struct {
 	Timeline  *timeline.Timeline
 	Usage     *clientpages.UsageView // nil without clients
 
+	BacksUpAll bool // a backup of this node would lack no key. Otherwise the page of backups offers other nodes, and says what each lacks
+
 	Steps       overview.Steps // nil once none is open
 	StepsHidden bool           // the user has dismissed them in this browser
 }
@@ -101,6 +103,7 @@ func NewOverviewView(v *situation.Situation, all []situation.Alert) OverviewView
 	alerts := base.WithoutNotes(all)
 	o.Alerts = alerts[:min(len(alerts), overviewAlerts)]
 	o.AllAlerts = len(alerts)
+	o.BacksUpAll = v.Verified() && v.BackupLacks()[v.Node].Keys == 0
 	o.MoreNodes, o.MoreSlots = max(0, len(o.Nodes)-overviewRows), max(0, len(o.Slots)-overviewRows)
 	o.Nodes, o.Slots = o.Nodes[:len(o.Nodes)-o.MoreNodes], o.Slots[:len(o.Slots)-o.MoreSlots]
 	o.Recent, _ = auditpages.AuditRowsOf(v.State, auditlog.Filter{}, 0, max(overviewAlerts, overviewRows-len(o.Alerts)))

@@ -60,6 +60,8 @@ type KeyView struct {
 	History  []keylist.Event
 	URI      string // empty if this node does not know the names on the token
 	NoLabel  bool   // the URI lacks the label, because the token cannot be read
+
+	InClosedSlot bool // on every node that could show it
 }
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
@@ -129,6 +131,7 @@ func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	}
 	_, v.Vanished = s.State.VanishedCertificate(d.Slot, d.Key.Fingerprint)
 	v.Revoked, v.Unmet = s.RevokedKey(d.Slot, d.Key.Fingerprint), s.State.UnmetOf(d.Slot, d.Key.Fingerprint)
+	v.InClosedSlot = s.IsInClosedSlot(&d.KeyCoverage)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(OpenSlots(s), d.Slot)
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	v.Exports = newExportCard(s, d.Slot, d.Key.Fingerprint, v.Holder)

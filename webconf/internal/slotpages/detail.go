@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -166,12 +167,10 @@ func NewSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 		v.Tasks = s.TasksOf(label, "")
 	}
 
+	v.keyCount = keyCountOf(figures.InventoryOf(s).Slot(label))
 	for i := range s.Coverage {
-		if k := &s.Coverage[i]; k.Slot == label {
-			v.add(s, k)
-			if v.Keys <= slotKeys {
-				v.SomeKeys = append(v.SomeKeys, k.Key)
-			}
+		if k := &s.Coverage[i]; k.Slot == label && len(v.SomeKeys) < slotKeys {
+			v.SomeKeys = append(v.SomeKeys, k.Key)
 		}
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,6 +27,7 @@ type statusOutput struct {
 	Role        string          `json:"role"`
 
 	Elsewhere []situation.Problem `json:"problems_of_other_nodes"` // those that only other nodes can detect, such as a stopped module
+	Overview  *figures.Lines      `json:"overview,omitempty"`      // the verdict and the figures, as WebConf shows them
 }
 
 // votesText says what the loss of a node means.
@@ -59,9 +61,13 @@ it shows the steps of the next ceremony, and whether you can switch the machine 
 				return err
 			}
 
-			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role, problemsElsewhere(c.Context(), a, s)}
+			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role, problemsElsewhere(c.Context(), a, s), nil}
+			if s.Member && s.Removed.IsZero() {
+				out.Overview = a.Overview(c.Context())
+			}
+
 			err = a.Print(out, func(row func(...any)) {
-				statusTable(s, keysIfUnknown(c.Context(), a, s), row)
+				statusTable(s, out.Overview, row)
 				for _, p := range out.Elsewhere {
 					row(base.SeverityWord(p)+" on "+p.Node, p.Text+" "+p.Remedy)
 				}
@@ -108,18 +114,7 @@ func checkStatus(s api.Status) error {
 	return nil
 }
 
-// keysIfUnknown returns the keys if a node is offline or a slot is closed. The status then lacks the number of nodes that have them.
-func keysIfUnknown(ctx context.Context, a *base.App, s api.Status) []coverage.KeyCoverage {
-	if s.Keys.Unknown == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the status is needed most when an HSM hangs
-	defer cancel()
-	keys, _ := api.ListKeys.Call(ctx, a.Client(), api.ListKeysRequest{}) // without them, the status has its own counts
-	return keys
-}
-
-func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
+func statusTable(s api.Status, overview *figures.Lines, row func(...any)) {
 	if s.Rehearsal {
 		row("Rehearsal", `this is not the real cluster. "keyferry cluster rehearsal" shows the result, and how to erase it`)
 	}
@@ -145,11 +140,11 @@ func statusTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
 			"and \"keyferry join\" on all others")
 		return
 	}
-	memberTable(s, keys, row)
+	memberTable(s, overview, row)
 }
 
 // memberTable prints what only a member of a cluster knows.
-func memberTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
+func memberTable(s api.Status, overview *figures.Lines, row func(...any)) {
 	name := s.Cluster.Name
 	if s.Ceremony != nil {
 		name += ", an offline machine"
@@ -162,13 +157,32 @@ func memberTable(s api.Status, keys []coverage.KeyCoverage, row func(...any)) {
 		nodesTable(s, row)
 	}
 	row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
-	row("Keys", base.KeysText(s.Keys, keys))
-	if s.Ceremony != nil {
-		ceremonyTable(*s.Ceremony, row)
-	}
+	figuresTable(s, overview, row)
 
 	for _, p := range s.Problems {
 		row(base.SeverityWord(p), p.Text+" "+p.Remedy)
+	}
+}
+
+// figuresTable prints what the overview of WebConf shows, in its words. overview is nil if the node does not give them.
+func figuresTable(s api.Status, overview *figures.Lines, row func(...any)) {
+	switch {
+	case overview == nil:
+		row("Keys", base.Count(s.Keys.Keys, "key"))
+		if s.Ceremony != nil {
+			ceremonyTable(*s.Ceremony, row)
+		}
+	case s.Ceremony != nil:
+		ceremony := *s.Ceremony
+		ceremony.Summary = overview.Verdict.Text // which also considers the alerts
+		row("Keys", overview.Keys.Text)
+		ceremonyTable(ceremony, row)
+	default:
+		row("Nodes", overview.Nodes.Text)
+		row("Slots", overview.Slots.Text)
+		row("Keys", overview.Keys.Text)
+		row("Backups", overview.Backups.Text)
+		row("Summary", overview.Verdict.Text)
 	}
 }
 

@@ -1,11 +1,9 @@
 package base
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/coverage"
 )
 
 func TestClockWords(t *testing.T) {
@@ -23,28 +21,5 @@ func TestClockWords(t *testing.T) {
 		if got := clockText(c); got != "clock in sync" {
 			t.Errorf("%+v: %q", c, got)
 		}
-	}
-}
-
-func TestKeysText(t *testing.T) {
-	on := func(states ...coverage.Presence) coverage.KeyCoverage {
-		k := coverage.KeyCoverage{Nodes: map[string]coverage.Presence{}}
-		for i, state := range states {
-			k.Nodes[fmt.Sprint("node", i+1)] = state
-		}
-		return k
-	}
-	away := on(coverage.Present, coverage.Present, coverage.Unknown)
-	keys := []coverage.KeyCoverage{on(coverage.Present, coverage.SlotDown, coverage.LeftOut), away, away}
-	if got := KeysText(coverage.Summary{Keys: 3, Unknown: 3}, keys); got != "2 keys on 2 of 3 nodes, 1 key on 1 of 2 nodes" {
-		t.Error(got)
-	}
-	closed := on(coverage.SlotDown, coverage.SlotDown, coverage.SlotDown)
-	closed.Holders = []string{"node1", "node2"}
-	if got := KeysText(coverage.Summary{Keys: 1, Unknown: 1}, []coverage.KeyCoverage{closed}); got != "1 key in a closed slot (last seen on 2 of 3 nodes)" {
-		t.Error(got)
-	}
-	if got := KeysText(coverage.Summary{Keys: 3, Unknown: 3}, nil); got != "3, of which 0 on every node; 3 unknown" {
-		t.Error(got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/clientcmd"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
@@ -48,7 +49,7 @@ func slotShow(a *base.App) *cobra.Command {
 			v := SlotOutput{list.Slots[i], coverage.Summarize(keys), programs}
 			return a.Show(v, cmp.Or(errStatus, errKeys, errPurposes, errPrograms), func(row func(...any)) {
 				row("Slot", label)
-				row("Keys", base.KeysText(v.Keys, keys))
+				row("Keys", slotKeysText(a.Overview(ctx), label, len(keys)))
 				for _, t := range list.Here {
 					if t.Label == label && t.Unsupported > 0 {
 						row("Not supported", base.Count(t.Unsupported, "object")+" on "+t.Node+", which Keyferry neither copies nor backs up")
@@ -70,6 +71,18 @@ func slotShow(a *base.App) *cobra.Command {
 			})
 		},
 	}
+}
+
+// slotKeysText returns the figure of a slot's keys, or only their number if the node does not give it.
+func slotKeysText(overview *figures.Lines, label string, keys int) string {
+	if overview != nil {
+		for _, s := range overview.BySlot {
+			if s.Slot == label {
+				return s.Keys.Text
+			}
+		}
+	}
+	return base.Count(keys, "key")
 }
 
 func tokenRows(slot fsm.Slot, nodes []api.NodeStatus, row func(...any)) {
