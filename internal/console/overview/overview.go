@@ -91,7 +91,7 @@ func Of(v *situation.Situation, alerts []situation.Alert) Overview {
 		return o
 	}
 
-	keysPath := "/coverage"
+	keysPath := paths.KeysByNode
 	if f.Keys.Vanished > 0 {
 		keysPath = paths.Vanished
 	}

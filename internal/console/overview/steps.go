@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -69,14 +70,14 @@ func (o Overview) FirstSteps(account string) Steps {
 		return nil
 	}
 	if s.IsOfflineMachine() { // its ceremony asks for the backup and the drill
-		return Steps{s.codeStep().titled("A recovery code"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
-			s.officerStep().titled("A second security officer"), s.factorStep(account).titled("A second factor")}
+		return s.withSpareStep(Steps{s.codeStep().titled("A recovery code"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
+			s.officerStep().titled("A second security officer"), s.factorStep(account).titled("A second factor")})
 	}
-	return Steps{
+	return s.withSpareStep(Steps{
 		s.nodesStep().titled("Three nodes"), s.codeStep().titled("A recovery code"), s.slotStep().titled("A slot"), s.keyStep().titled("A key"),
 		s.backupStep().titled("A backup on another machine"), s.drillStep().titled("A drill"), s.recipientStep().titled("A recipient for alerts"),
 		s.officerStep().titled("A second security officer"), s.factorStep(account).titled("A second factor"),
-	}
+	})
 }
 
 func (s Step) titled(title string) Step {
@@ -136,13 +137,13 @@ func (s *survey) codeStep() Step {
 
 func (s *survey) slotStep() Step {
 	var activeSlots int
-	for _, row := range s.slotRows() {
-		if row.activeOn > 0 {
+	for _, slot := range s.figures.Slots {
+		if len(slot.Active) > 0 {
 			activeSlots++
 		}
 	}
 
-	switch bare := situation.SomeNodes(s.withoutSlots()); {
+	switch bare := s.figures.Bare; {
 	case s.firstSlot() == "":
 		return open("It holds the keys of a program.", "Create slot", "/new-slot")
 	case len(bare) > 0:
@@ -158,26 +159,26 @@ func (s *survey) slotStep() Step {
 
 // firstSlot returns a slot that a node has, or "".
 func (s *survey) firstSlot() string {
-	for _, label := range s.SlotLabels() {
-		if len(s.seats[label]) > 0 {
-			return label
+	for _, slot := range s.figures.Slots {
+		if slot.Tokens() > 0 {
+			return slot.Label
 		}
 	}
 	return ""
 }
 
 func (s *survey) keyStep() Step {
-	switch usable := s.keys.all - s.keys.unusable - s.keys.deactivated; {
-	case usable > 0:
-		return done(keysAre(usable) + " usable.")
-	case s.keys.deactivated > 0 && s.IsOfflineMachine():
-		return done(keysAre(s.keys.deactivated) + " in a closed slot.")
-	case s.keys.all > 0:
+	switch k := s.figures.Keys; {
+	case k.Usable > 0:
+		return done(figures.KeysAre(k.Usable) + " usable.")
+	case k.Resting+k.Waiting > 0:
+		return done(figures.KeysAre(k.Resting+k.Waiting) + " " + situation.InClosedSlot + ".")
+	case k.All > 0:
 		return unconfirmed("No key is usable now.", "Show keys", "/keys")
 	}
 
-	for _, label := range s.SlotLabels() {
-		if s.seats[label][s.Node] == active {
+	for _, slot := range s.figures.Slots {
+		if slices.Contains(slot.Active, s.Node) {
 			return open("Create one, or import it.", "Create key", "/new-key")
 		}
 	}
@@ -203,7 +204,7 @@ func (s *survey) backupStep() Step {
 		return open("Backups on a node are lost with it.", "Add destination", "/backups/new-destination")
 	case stored < 0:
 		return open("No destination off the nodes has one yet.", "Show destinations", paths.Destinations)
-	case working >= 0 && s.justChanged() && b.LackOnlyLatest(s.Now):
+	case working >= 0 && s.figures.Backups.JustChanged && b.LackOnlyLatest(s.Now):
 		return done("Stored in " + b.Rows[working].Target + ". A backup of the latest changes follows.")
 	case working < 0 || !b.Coverage.Elsewhere:
 		return unconfirmed("It is not known to restore everything.", "Show backups", paths.Backups)
@@ -218,7 +219,7 @@ func (s *survey) drillStep() Step {
 	keys := b.Coverage.Drilled
 	tested := keys.Verified > 0 || (!keys.Known && passed != nil && passed.Proved > 0) // a drill of an empty backup shows nothing about keys
 	switch {
-	case b.Newest.IsZero() || s.keys.all == 0:
+	case b.Newest.IsZero() || s.figures.Keys.All == 0:
 		return open("It needs a backup with a key first.", "", "")
 	case passed == nil && len(b.Drills) > 0 && b.IsCurrent(b.Drills[0]):
 		return open("No drill has restored all keys yet.", "Run a drill", paths.Drills)

@@ -24,6 +24,9 @@ type SlotCopies struct {
 	Unknown    int       // keys with a node that is offline, or whose slot is closed
 	Absent     SomeNodes // that do not have the slot
 	Offer      Offer
+
+	closed   int // those of Unknown for which only a closed slot is the reason
+	updating int // keys that are being copied
 }
 
 // An Offer is a package that can be created now. It is zero if there is none.
@@ -40,8 +43,12 @@ func (s SlotCopies) Mark() words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "missing", Word: words.Plural(s.Missing, "key") + " missing"}
 	case s.Incomplete > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: words.Plural(s.Incomplete, "key") + " incomplete"}
+	case s.Unknown > 0 && s.closed == s.Unknown:
+		return words.PresenceMark(coverage.SlotDown)
 	case s.Unknown > 0:
-		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not confirmed"}
+	case s.updating > 0:
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Being updated"}
 	case s.Accepted > 0:
 		return words.Mark{Tone: words.Mute, Icon: "check", Word: "Gaps accepted"}
 	case s.Keys == 0:
@@ -60,12 +67,14 @@ func (v *Situation) Copies() (list []SlotCopies) {
 		keys[k.Slot] = append(keys[k.Slot], k)
 	}
 
+	_, counts := v.CountKeys()
 	for label, slot := range v.State.Slots {
-		s := SlotCopies{Slot: label, Policy: slot.Sync}
+		n := counts[label]
+		s := SlotCopies{Slot: label, Policy: slot.Sync, Keys: n.All, Missing: n.Missing.Count, Accepted: n.Accepted, Incomplete: n.Incomplete.Count,
+			Unknown: n.Unconfirmed.Count + n.PartlyClosed.Count + n.Closed, closed: n.PartlyClosed.Count + n.Closed, updating: n.Updating}
 		s.Absent = slices.DeleteFunc(v.Names(), func(name string) bool { _, has := slot.Seats[name]; return has })
 		offers := map[string]Offer{}
 		for _, k := range keys[label] {
-			s.count(k, v.Unconfirmed(k.KeyCoverage))
 			v.offer(offers, k)
 		}
 
@@ -96,21 +105,6 @@ func (v *Situation) Unconfirmed(k *coverage.KeyCoverage) bool {
 		}
 	}
 	return len(seats) == 0
-}
-
-func (s *SlotCopies) count(k coverage.Group, unconfirmed bool) {
-	s.Keys += k.Keys
-	gap := k.Has(coverage.Missing, coverage.Differs, coverage.NotExtractable, coverage.Removed)
-	switch {
-	case gap && k.Accepted == nil:
-		s.Missing += k.Keys
-	case k.Incomplete():
-		s.Incomplete += k.Keys
-	case unconfirmed:
-		s.Unknown += k.Keys
-	case gap:
-		s.Accepted += k.Keys
-	}
 }
 
 // offer adds keys to the offer of each node that can export them. Package files also serve receivers that are offline or closed,

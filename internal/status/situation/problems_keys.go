@@ -40,7 +40,9 @@ func (v *Situation) missingKeyProblems() []Problem {
 		return nil
 	}
 
-	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", s.Open(), words.Plural(s.Keys, "key"), words.Are(s.Open())))
+	counts, _ := v.CountKeys()
+	n := cmp.Or(counts.Missing.Count-counts.Stuck, s.Open()) // keys that are being copied count only in the note that says so
+	keys := inflect(s.Keys, "The only key is", fmt.Sprintf("%d of %s %s", n, words.Plural(s.Keys, "key"), words.Are(n)))
 	if v.OnlyUnreleased() { // the slot's settings ask for that, so it is no failure
 		return []Problem{keysMissing.problem("", "").withSeverity(Warn).withText("%s not copied to all nodes before a release.", keys).
 			addRemedy("Until then, applications can use such a key only on the nodes that have it.")}

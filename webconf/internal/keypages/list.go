@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/query"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -48,9 +48,9 @@ type KeyTable struct {
 	Picks    bool // some rows can be selected, to accept them
 	Accepted int  // in a list of gaps: the further keys that some node lacks, and that are accepted
 
-	Wide          bool             // there are too many nodes for a column each
-	Same          []string         // sentences about tokens that several nodes see
-	Spread        *overview.Spread // set while some nodes cannot confirm their keys
+	Wide          bool           // there are too many nodes for a column each
+	Same          []string       // sentences about tokens that several nodes see
+	Figure        figures.Figure // of all keys, as on the overview
 	SomeDestroyed bool
 
 	Destroyed *listing.List[fsm.Destruction] // if the filter asks for them; the table has only its form then
@@ -164,9 +164,7 @@ func newKeyFilterForm(s *situation.Situation, r KeyRequest) KeyFilterForm {
 func NewKeysPage(s *situation.Situation, r KeyRequest) base.Page {
 	t := KeyTable{KeyFilterForm: newKeyFilterForm(s, r), Summary: s.Summary, Accepted: keylist.AcceptedGaps(s, r.Filter),
 		Wide: len(s.State.Nodes) > MostColumns, SomeDestroyed: len(s.State.Destroyed) > 0}
-	if spread, known := overview.SpreadOf(s); known {
-		t.Spread = &spread
-	}
+	t.Figure = figures.InventoryOf(s).KeyFigure()
 
 	list := keylist.Select(s, r.Filter)
 	columns := list.Columns()

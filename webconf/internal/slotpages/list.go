@@ -7,8 +7,9 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
@@ -43,16 +44,11 @@ type slotRow struct {
 }
 
 type keyCount struct {
-	Keys int // on any node
-	Gaps int // of these, keys that are not known to be on all nodes that have the slot
+	Keys    int        // on any node
+	KeyNote words.Mark // names the states of those that are not complete
 }
 
-func (n *keyCount) add(s *situation.Situation, k *coverage.KeyCoverage) {
-	n.Keys++
-	if k.Accepted == nil && (k.Lacks() || k.Incomplete() || s.Unconfirmed(k)) {
-		n.Gaps++
-	}
-}
+func keyCountOf(s figures.Slot) keyCount { return keyCount{s.Keys.All, s.KeyNote()} }
 
 func newSlotRow(s *situation.Situation, label string) slotRow {
 	r := slotRow{Label: label, Tokens: s.Tokens(label), Programs: clientpages.ProgramsOf(s.State, label)}
@@ -132,17 +128,10 @@ func NewSlotsView(s *situation.Situation, open string, r listing.Request) slotsV
 }
 
 func newSlotList(s *situation.Situation, r listing.Request) listing.List[slotRow] {
-	counts := map[string]keyCount{}
-	for i := range s.Coverage {
-		k := &s.Coverage[i]
-		n := counts[k.Slot]
-		n.add(s, k)
-		counts[k.Slot] = n
-	}
 	var rows []slotRow
-	for _, label := range s.SlotLabels() {
-		row := newSlotRow(s, label)
-		row.keyCount = counts[label]
+	for _, slot := range figures.InventoryOf(s).Slots {
+		row := newSlotRow(s, slot.Label)
+		row.keyCount = keyCountOf(slot)
 		rows = append(rows, row)
 	}
 	return listing.New(r, rows, base.SlotRows, []listing.Column[slotRow]{
