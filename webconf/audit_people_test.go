@@ -16,7 +16,12 @@ func TestAuditByPeople(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", fsm.Generated)
+
+	self := fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}
+	note := &fsm.RecordNote{Actor: self, Act: fsm.NoteLoginRefused, Object: "account/alice", Result: fsm.Refused}
+	if _, err := a.Cluster.Apply(t.Context(), note, self); err != nil {
+		t.Fatal(err)
+	}
 
 	kinds := func(query string) (list []string) {
 		rows, err := csv.NewReader(strings.NewReader(b.get("/audit.csv" + query).body)).ReadAll()
@@ -31,7 +36,9 @@ func TestAuditByPeople(t *testing.T) {
 		return slices.Compact(list)
 	}
 
-	eventually(t, "the node has done something", func() bool { return slices.Equal(kinds("?by=nodes"), []string{fsm.ByNode}) })
+	if got := kinds("?by=nodes"); !slices.Equal(got, []string{fsm.ByNode}) {
+		t.Errorf("the entries of nodes are by %q", got)
+	}
 	if got := kinds("?by=people"); !slices.Equal(got, []string{fsm.ByAccount, fsm.ByConsole}) {
 		t.Errorf("the entries of people are by %q", got)
 	}
