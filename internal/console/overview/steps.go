@@ -154,7 +154,7 @@ func (s *survey) slotStep() Step {
 		return unconfirmed("No slot is active now.", "Show slots", "/slots")
 	}
 
-	return done(fmt.Sprintf("%s %s active.", words.Plural(activeSlots, "slot"), words.Are(activeSlots)))
+	return done("The cluster has " + words.Plural(len(s.figures.Slots), "slot") + ".")
 }
 
 // firstSlot returns a slot that a node has, or "".
