@@ -74,7 +74,8 @@ func policyByCommand(t *testing.T, d *testDemo) {
 	d.settle(t, "node1 knows that the key was removed", func() bool {
 		return strings.Contains(d.must(t, 0, "", "sync", "waiting", "--slot", demoCA), "to be restored")
 	})
-	d.must(t, 0, "", "sync", "restore", "--slot", demoCA, "--key", "f7", "--to", "node2")
+	d.says(t, 0, "waits only for node2", "", "keys", "restore", demoCA, "f7", "--to", "node3")
+	d.must(t, 0, "", "keys", "restore", demoCA, "f7", "--to", "node2")
 	d.waitCoverage(t, 1, "waits", coverage.Present, "node1", "node2")
 	d.must(t, 0, "", "slots", "policy", demoCA, "--sync", was.Mode, "--nodes", "all", "--ready", "0")
 	dataByCommand(t, d)

@@ -22,36 +22,41 @@ says how many. Run the command once to ask for the approval, and again when it i
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Key = args[0]
-			cl := a.Client()
-			before, err := slotsByObject(c.Context(), cl)
-			if err != nil {
-				return err
-			}
-
-			job, err := api.RecoverEscrowedKey.Call(c.Context(), cl, r)
-			if err != nil {
-				return err
-			}
-
-			after, err := slotsByObject(c.Context(), cl)
-			if err != nil {
-				return err
-			}
-
-			a.Note(explain.TakesOver(before[job.Object], after[job.Object]))
-			done, err := a.WaitForJob(c.Context(), cl, job.Job)
-			if err != nil {
-				return err
-			}
-
-			a.Result = done
-			_, err = fmt.Fprintf(a.Out, "The key %s has been recovered.\n", base.Printable(r.Key))
-			return err
+			return recoverFromEscrow(c.Context(), a, r, r.Key)
 		},
 	}
 
 	c.Flags().StringVar(&r.Slot, "slot", "", "`slot` of this node (default: where the key was)")
 	return c
+}
+
+// recoverFromEscrow recovers a key, or requests the approval for that. name is what the user calls the key.
+func recoverFromEscrow(ctx context.Context, a *base.App, r escrow.Recovery, name string) error {
+	cl := a.Client()
+	before, err := slotsByObject(ctx, cl)
+	if err != nil {
+		return err
+	}
+
+	job, err := api.RecoverEscrowedKey.Call(ctx, cl, r)
+	if err != nil {
+		return err
+	}
+
+	after, err := slotsByObject(ctx, cl)
+	if err != nil {
+		return err
+	}
+
+	a.Note(explain.TakesOver(before[job.Object], after[job.Object]))
+	done, err := a.WaitForJob(ctx, cl, job.Job)
+	if err != nil {
+		return err
+	}
+
+	a.Result = done
+	_, err = fmt.Fprintf(a.Out, "The key %s has been recovered.\n", base.Printable(name))
+	return err
 }
 
 // slotsByObject returns the slots of the cluster, indexed by the object names that jobs use.

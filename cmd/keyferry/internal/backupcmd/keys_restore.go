@@ -1,54 +1,225 @@
 package backupcmd
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/wayback"
+	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
 )
 
+// A keysRestore is one run of "keys restore".
+type keysRestore struct {
+	*base.App
+	restoreFlags
+
+	slot, file         string
+	to                 []string
+	allKeys, useEscrow bool // --all and --escrow
+}
+
 // KeysRestoreCommand returns "keyferry keys restore".
 func KeysRestoreCommand(a *base.App) *cobra.Command {
-	var q restoreFlags
+	r := &keysRestore{App: a}
 	c := &cobra.Command{
-		Use:   "restore SLOT KEY",
-		Short: "Restore a vanished or destroyed key from its backup",
-		Long: `Restore a key that no node has any more to this node's token, from the best stored backup that has
-it. It asks for the recovery code. Other nodes then get the key as the slot synchronizes keys.
-To restore from a file of your choice, use "keyferry backup restore".`,
-		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			k, err := api.GetAbsentKey.Call(c.Context(), a.Client(), base.KeyRef(args))
-			switch {
-			case err != nil:
-				return err
-			case k.Destruction != nil && !q.destroyed:
-				return fmt.Errorf("nothing was restored: the key %s %s. To confirm that you want it back, add --destroyed", k.Name(), k.Why)
-			case k.Stored == "":
-				return fmt.Errorf("the key %s was not restored: %s", k.Name(), k.Problem)
-			}
+		Use:   "restore SLOT (KEY... | --all)",
+		Short: "Bring a key back: from another node, a backup or escrow, or by withdrawing its destruction",
+		Long: `Bring a key back. The command looks at the state of the key, says which way it takes, and takes it:
 
-			fmt.Fprintf(a.Err, "Backup %s in %s\n", base.Printable(k.Backup.File), k.Backup.Target)
-			if k.NameTaken {
-				fmt.Fprintln(a.Err, `Warning: another key of the slot has its ID, or a label that they may not share. Rename that key first, with "keyferry keys rename" (--id changes its ID).`)
-			}
-			if k.DrillFailed {
-				fmt.Fprintln(a.Err, "Warning: the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
-			}
-			if k.Outdated {
-				fmt.Fprintln(a.Err, "Warning: it has the key with earlier names or certificates. No stored backup has the last ones.")
-			}
+  a program has deleted it on a node  the other nodes keep it, and it is copied back
+  it was removed on some nodes        it is copied back, at once or with the next package
+  its destruction has not begun       the order is withdrawn
+  a stored backup has it              it is restored to this node, with the recovery code
+  only escrow has it                  it is recovered to this node, once other people have approved:
+                                      run the command again then
 
-			q.slots = []string{k.Slot}
-			q.keys = []string{k.Key.Fingerprint}
-			return restoreKeysFrom(c.Context(), a, base.BackupSource{Stored: k.Stored}, q)
-		},
+A key that was destroyed on purpose, or is to be, needs --destroyed. After a restore to this node, the others
+get the key as the slot synchronizes keys. To restore whole slots, use "keyferry backup restore".`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error { return r.run(c.Context(), args[0], args[1:]) },
 	}
 
-	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "confirm that a key comes back that was destroyed on every node")
-	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
-	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
-	q.cards.AddModuleFlag(c)
+	f := c.Flags()
+	f.BoolVar(&r.destroyed, "destroyed", false, "confirm that a key comes back that was destroyed on every node")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show what would be restored, and change nothing")
+	f.BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
+	f.StringVar(&r.file, "file", "", "restore from this backup `file`")
+	f.BoolVar(&r.useEscrow, "escrow", false, "recover from escrow, also if a backup has the key, or it was in another slot")
+	f.BoolVar(&r.allKeys, "all", false, "all keys that some nodes have lost, and others still have")
+	f.StringSliceVar(&r.to, "to", nil, "copy back only to these `nodes`, separated by commas")
+	r.cards.AddModuleFlag(c)
+	addSpareFileFlag(c, &r.spareFiles)
+	c.MarkFlagsMutuallyExclusive("file", "escrow", "all")
+	c.MarkFlagsMutuallyExclusive("file", "escrow", "to")
 	return c
+}
+
+func (r *keysRestore) run(ctx context.Context, slot string, names []string) error {
+	r.slot = slot
+	r.slots = []string{slot}
+	switch {
+	case r.allKeys == (len(names) > 0):
+		return base.UsageError("name the keys after the slot, or use --all")
+	case r.useEscrow && len(names) > 1:
+		return base.UsageError("--escrow recovers one key at a time")
+	case r.useEscrow:
+		return r.fromEscrow(ctx, wayback.Choice{Way: wayback.Escrow, Label: names[0]})
+	case r.file != "":
+		return r.fromFile(ctx, names)
+	}
+
+	choices, err := r.choose(ctx, names)
+	if err == nil {
+		err = r.check(choices)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, choice := range choices {
+		r.Note(choice.Why)
+	}
+
+	switch choices[0].Way {
+	case wayback.Withdraw:
+		return r.withdraw(ctx, choices[0])
+	case wayback.Backup:
+		return r.fromStoredBackup(ctx, choices)
+	case wayback.Escrow:
+		return r.fromEscrow(ctx, choices[0])
+	}
+	return r.fromOtherNodes(ctx, choices)
+}
+
+// check refuses to begin unless all keys can come back, and in one step.
+func (r *keysRestore) check(choices []wayback.Choice) error {
+	for _, c := range choices {
+		switch k := c.Absent; {
+		case k != nil && k.Destruction != nil && !r.destroyed:
+			return fmt.Errorf("nothing was restored: the key %s %s. To confirm that you want it back, add --destroyed", k.Name(), destroyedWords(c))
+		case c.Way == wayback.None:
+			return errors.New(base.Printable("nothing was restored. " + c.Why + otherWays(c)))
+		case len(r.to) > 0 && !isOnOtherNodes(c):
+			return errors.New(base.Printable("nothing was restored, because --to is only for keys that other nodes still have. " + c.Why))
+		}
+	}
+
+	first := choices[0]
+	for _, c := range choices[1:] {
+		sameBackup := first.Way == wayback.Backup && c.Way == wayback.Backup && first.Absent.Stored == c.Absent.Stored
+		if !sameBackup && (!isOnOtherNodes(first) || !isOnOtherNodes(c)) {
+			return errors.New(base.Printable(fmt.Sprintf("nothing was restored: the keys %s and %s cannot come back in one step. Restore one after the other",
+				first.Label, c.Label)))
+		}
+	}
+	return nil
+}
+
+func destroyedWords(c wayback.Choice) string {
+	if c.Way == wayback.Withdraw {
+		return "is to be destroyed, which no node has done yet"
+	}
+	return c.Absent.Why
+}
+
+// otherWays names the flags that may help with a key for which the node has no way.
+func otherWays(c wayback.Choice) string {
+	switch {
+	case c.Absent != nil && c.Absent.Escrow:
+		return " Name a backup file with --file, or recover the key with --escrow."
+	case c.Absent != nil:
+		return " If a backup file has the key, name it with --file."
+	}
+	return ""
+}
+
+func isOnOtherNodes(c wayback.Choice) bool { return c.Way == wayback.Keep || c.Way == wayback.Copy }
+
+// preview ends a dry run of a way that has no preview of its own.
+func (r *keysRestore) preview(choices []wayback.Choice, consequences string) error {
+	r.Note(consequences)
+	r.Result = choices
+	return r.Say(nil, "Nothing was changed.")
+}
+
+func (r *keysRestore) withdraw(ctx context.Context, c wayback.Choice) error {
+	if r.dryRun {
+		return r.preview([]wayback.Choice{c}, "")
+	}
+
+	d, err := api.WithdrawDestruction.Call(ctx, r.Client(), api.KeyRef{Slot: r.slot, Key: c.Fingerprint})
+	if err == nil {
+		r.Result = d
+	}
+	return r.Say(err, fmt.Sprintf("The order is withdrawn. The key %s (%s) stays.", c.Label, c.Fingerprint))
+}
+
+func (r *keysRestore) fromEscrow(ctx context.Context, c wayback.Choice) error {
+	recovery := escrow.Recovery{Key: cmp.Or(c.Fingerprint, c.Label), Slot: r.slot}
+	if r.dryRun {
+		return r.preview([]wayback.Choice{c}, base.Consequences(ctx, r.App, api.RecoverEscrowedKey, recovery))
+	}
+	return recoverFromEscrow(ctx, r.App, recovery, c.Label)
+}
+
+func (r *keysRestore) fromFile(ctx context.Context, names []string) error {
+	from, err := base.LocateBackup(r.file, "")
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	r.keys = names
+	return restoreKeysFrom(ctx, r.App, from, r.restoreFlags)
+}
+
+// fromStoredBackup restores keys that are all in the same backup.
+func (r *keysRestore) fromStoredBackup(ctx context.Context, choices []wayback.Choice) error {
+	first := choices[0].Absent
+	r.Note("Backup " + first.Backup.File + " in " + first.Backup.Target)
+	for _, c := range choices {
+		var warnings []string
+		if c.Absent.NameTaken {
+			warnings = append(warnings, `another key of the slot has its ID, or a label that they may not share. `+
+				`Rename that key first, with "keyferry keys rename" (--id changes its ID).`)
+		}
+		if c.Absent.DrillFailed {
+			warnings = append(warnings, "the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
+		}
+		if c.Absent.Outdated {
+			warnings = append(warnings, "it has the key with earlier names or certificates. No stored backup has the last ones.")
+		}
+
+		title := "Warning: "
+		if len(choices) > 1 {
+			title = "Warning for " + c.Label + ": "
+		}
+		for _, warning := range warnings {
+			r.Note(title + warning)
+		}
+		r.keys = append(r.keys, c.Fingerprint)
+	}
+
+	return restoreKeysFrom(ctx, r.App, base.BackupSource{Stored: first.Stored}, r.restoreFlags)
+}
+
+// wantsAny reports whether --to allows one of some nodes.
+func (r *keysRestore) wantsAny(nodes []string) bool {
+	return len(r.to) == 0 || slices.ContainsFunc(nodes, func(node string) bool { return slices.Contains(r.to, node) })
+}
+
+func (r *keysRestore) noKeyWaits() error {
+	where := "a node"
+	if len(r.to) > 0 {
+		where = strings.Join(r.to, " or ")
+	}
+	return fmt.Errorf(`nothing was restored: no key of slot %q waits to be copied back to %s. `+
+		`Name those that no node has: see "keyferry keys list --show vanished"`, r.slot, where)
 }

@@ -1,0 +1,89 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/wayback"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// choose returns the way back for each key, and at least one. Without names, these are the keys that other nodes still have.
+func (r *keysRestore) choose(ctx context.Context, names []string) ([]wayback.Choice, error) {
+	var waiting keysync.Waiting
+	list, err := api.ListWaitingKeys.Call(ctx, r.Client(), api.ListWaitingKeysRequest{Slot: r.slot})
+	if err != nil && (len(names) == 0 || api.CodeOf(err) != api.NotFound) { // a removed slot may have left keys in backups
+		return nil, err
+	}
+	if len(list) > 0 {
+		waiting = list[0]
+	}
+
+	if len(names) == 0 {
+		all := slices.DeleteFunc(wayback.OnOtherNodes(waiting), func(c wayback.Choice) bool { return !r.wantsAny(c.Nodes) })
+		if len(all) == 0 {
+			return nil, r.noKeyWaits()
+		}
+		return all, nil
+	}
+
+	var choices []wayback.Choice
+	for _, name := range names {
+		c, err := r.chooseFor(ctx, name, waiting)
+		switch {
+		case err != nil:
+			return nil, err
+		case isOnOtherNodes(c) && !r.wantsAny(c.Nodes):
+			return nil, fmt.Errorf("nothing was restored: the key %s waits only for %s", base.Printable(c.Label), strings.Join(c.Nodes, ", "))
+		case c.Fingerprint == "" || !slices.ContainsFunc(choices, func(other wayback.Choice) bool { return other.Fingerprint == c.Fingerprint }):
+			choices = append(choices, c)
+		}
+	}
+	return choices, nil
+}
+
+// chooseFor asks the node what it knows about the keys with a name.
+func (r *keysRestore) chooseFor(ctx context.Context, name string, waiting keysync.Waiting) (wayback.Choice, error) {
+	f := wayback.Facts{Slot: r.slot, Name: name, Waiting: waiting, Destroyed: r.destroyed}
+	key := api.KeyRef{Slot: r.slot, Key: name}
+	absent, absentErr := api.GetAbsentKey.Call(ctx, r.Client(), key)
+	if absentErr == nil {
+		f.Absent = &absent
+		key.Key = absent.Key.Fingerprint
+	}
+
+	// The name of a waiting key may also be that of several former or held keys, for which the node refuses to answer.
+	if c := wayback.Choose(f); isOnOtherNodes(c) {
+		return c, nil
+	}
+	if absentErr != nil && api.CodeOf(absentErr) != api.NotFound {
+		return wayback.Choice{}, absentErr
+	}
+
+	if f.Absent == nil || f.Absent.Destruction != nil { // otherwise no node has it
+		held, err := api.GetKey.Call(ctx, r.Client(), key)
+		if err == nil {
+			f.Held = &held.KeyCoverage
+		} else if api.CodeOf(err) != api.NotFound {
+			return wayback.Choice{}, err
+		}
+	}
+
+	if f.Absent == nil && f.Held == nil {
+		view, err := api.GetEscrow.Call(ctx, r.Client(), api.None{})
+		if err != nil {
+			return wayback.Choice{}, err
+		}
+		f.Escrow = view.Keys
+	}
+
+	c := wayback.Choose(f)
+	if c.Way == wayback.Unknown { // the node knows best where else to look
+		return c, fmt.Errorf("%w. If a backup file has the key, name it with --file", absentErr)
+	}
+	return c, nil
+}

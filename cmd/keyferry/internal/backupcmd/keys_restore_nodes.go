@@ -1,0 +1,66 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backups/wayback"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// fromOtherNodes brings back keys that other nodes still have. It first keeps those that are about to be deleted, because that cannot wait
+// for an approval which the others may need.
+func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choice) error {
+	keep := r.selection(choices, wayback.Keep)
+	copyBack := r.selection(choices, wayback.Copy)
+	if r.dryRun && len(copyBack.Keys) > 0 {
+		return r.preview(choices, base.Consequences(ctx, r.App, api.RestoreRemovedKeys, copyBack))
+	}
+	if r.dryRun {
+		return r.preview(choices, "")
+	}
+
+	all := keysync.Decided{Slot: r.slot}
+	for _, step := range []struct {
+		op     api.Op[keysync.Choice, keysync.Decided]
+		choice keysync.Choice
+		done   string
+	}{{api.KeepKeys, keep, "kept, and restored on"}, {api.RestoreRemovedKeys, copyBack, "restored for"}} {
+		if len(step.choice.Keys) == 0 {
+			continue
+		}
+
+		d, err := step.op.Call(ctx, r.Client(), step.choice)
+		if err := r.Say(err, fmt.Sprintf("%s of slot %s %s %s", base.Count(d.Keys, "key"), d.Slot, step.done, strings.Join(d.Nodes, ", "))); err != nil {
+			return err
+		}
+
+		all.Keys += d.Keys
+		all.Fingerprints = append(all.Fingerprints, d.Fingerprints...)
+		all.Nodes = slices.Compact(slices.Sorted(slices.Values(append(all.Nodes, d.Nodes...))))
+		r.Result = all
+	}
+	return nil
+}
+
+// selection returns the request for the keys that come back in one way. It names those nodes of --to that lack one of them.
+func (r *keysRestore) selection(choices []wayback.Choice, way wayback.Way) keysync.Choice {
+	q := keysync.Choice{Slot: r.slot}
+	for _, c := range choices {
+		if c.Way != way {
+			continue
+		}
+
+		q.Keys = append(q.Keys, c.Fingerprint)
+		for _, node := range c.Nodes {
+			if slices.Contains(r.to, node) && !slices.Contains(q.Nodes, node) {
+				q.Nodes = append(q.Nodes, node)
+			}
+		}
+	}
+	return q
+}
