@@ -66,7 +66,7 @@ func subcommand(c *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// synonyms are the words that other programs use. A command that has the first of a line also answers to the others.
+// synonyms are aliases: a command that has the first word of a line also answers to the others. Further words belong in commands_vocabulary.go.
 var synonyms = [][]string{
 	{"list", "ls"}, {"show", "get", "describe", "view", "info", "status"}, {"create", "add", "new"}, {"add", "create", "new"},
 	{"remove", "delete", "rm"}, {"change", "set", "update", "edit"}, {"people", "person", "users", "user", "accounts", "account"},
@@ -111,34 +111,6 @@ func otherNumber(noun string) string {
 		return stem + "ies"
 	}
 	return noun + "s"
-}
-
-// nounFirst accepts the order of kubectl: it turns "create slot ca" into "slot create ca", and "get nodes" into "nodes list".
-func nounFirst(root *cobra.Command, args []string) []string {
-	if len(args) > 1 && strings.HasPrefix(args[0], "-") {
-		n := 2 // each global flag has a value
-		if strings.Contains(args[0], "=") {
-			n = 1
-		}
-		return slices.Concat(args[:n], nounFirst(root, args[n:]))
-	}
-
-	if len(args) < 2 || subcommand(root, args[0]) != nil {
-		return args
-	}
-
-	noun := subcommand(root, args[1])
-	verb := args[0]
-	if noun == nil {
-		return args
-	}
-	if verb == "get" && (len(args) == 2 || strings.HasPrefix(args[2], "-")) && subcommand(noun, "list") != nil {
-		verb = "list"
-	}
-	if subcommand(noun, verb) == nil {
-		return args
-	}
-	return slices.Concat([]string{args[1], verb}, args[2:])
 }
 
 // oldFlags maps the released names of flags to the current ones.
@@ -265,11 +237,8 @@ func isSimilar(word, name string) bool {
 }
 
 func unknownCommand(c *cobra.Command, words []string) error {
-	meant := guessed(c, words)
 	word := words[0]
-	if len(meant) == 0 {
-		meant = suggestions(c, word)
-	}
+	meant := suggestions(c, word)
 	if len(meant) == 0 {
 		return fmt.Errorf("unknown command %q for %q. See \"%[2]s --help\"", word, c.CommandPath())
 	}
@@ -284,7 +253,7 @@ func suggestions(c *cobra.Command, word string) (meant []string) {
 	}
 
 	for _, sub := range c.Commands() {
-		if slices.Contains(sub.SuggestFor, word) {
+		if slices.Contains(sub.SuggestFor, word) && !sub.Hidden {
 			meant = append(meant, sub.Name())
 		} else if below := subcommand(sub, word); below != nil && !sub.Hidden && !below.Hidden {
 			meant = append(meant, sub.Name()+" "+below.Name())

@@ -180,6 +180,11 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 	if out := d.must(t, 0, "", "sync", "receipt", "import", receipt); !strings.Contains(out, "foreign") || !strings.Contains(out, "node2") {
 		t.Errorf("brought: %s", out)
 	}
+	d.must(t, 1, "", "sync", "export", id, "--receipt", "--file", receipt+".2")
+	if out := d.must(t, 0, "", "sync", "import", receipt+".2"); !strings.Contains(out, "foreign") || !strings.Contains(out, "node2") {
+		t.Errorf("imported as any file: %s", out)
+	}
+
 	b, err := os.ReadFile(receipt)
 	if err == nil {
 		err = os.WriteFile(half, b[:len(b)/2], 0o600)

@@ -81,7 +81,7 @@ func (a *Accounts) WebLogin(ctx context.Context, name, password, from string) (*
 		detail := "right password, but a passkey or certificate is required; from " + from
 		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+name, fsm.Refused, detail)
 		return nil, acts.Refuse("this cluster requires your passkey or certificate. If you have lost it, a security officer can remove it from your account. " +
-			`If nobody can log in, run "keyferry cluster set require_passkey no" on a node`)
+			`If nobody can log in, run "keyferry cluster settings require_passkey no" on a node`)
 	}
 	return a.admit(ctx, account, password, from)
 }

@@ -50,12 +50,12 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 			prints[i] = acts.Short(fp)
 		}
 		return AbsentKey{}, acts.Refuse("%d former keys of slot %q have this name: use one of the fingerprints %s. "+
-			`"keyferry keys vanished" and "keyferry keys destroyed" list them`, len(prints), slot, text.Some(prints, 10))
+			`"keyferry keys list" shows them with --show vanished or --show destroyed`, len(prints), slot, text.Some(prints, 10))
 	}
 
 	message := fmt.Sprintf("slot %q has no vanished or destroyed key with the label, ID or fingerprint %q", acts.Clipped(slot), acts.Clipped(name))
 	if _, err := coverage.FindKey(s, slot, name); err == nil {
-		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry sync restore"`
+		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry keys restore"`
 	} else if !s.Labeled(slot).Former.IsZero() {
 		message += `. For a key of a removed token, take that token back, or use "keyferry backup restore FILE --slot"`
 	}

@@ -270,7 +270,7 @@ func (s *Settings) review(ctx context.Context, actor fsm.Actor, to fsm.Settings)
 // DeclareOffline declares a cluster that was just created an offline machine.
 func (s *Settings) DeclareOffline(ctx context.Context, actor fsm.Actor) error {
 	if err := s.Change(ctx, actor, map[string]string{keyOffline: "yes"}, false); err != nil {
-		return fmt.Errorf(`the cluster was created, but not declared an offline machine (%w): run "keyferry cluster set --offline"`, err)
+		return fmt.Errorf(`the cluster was created, but not declared an offline machine (%w): run "keyferry cluster settings --offline"`, err)
 	}
 	return nil
 }

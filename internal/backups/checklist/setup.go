@@ -84,7 +84,7 @@ func (f inputs) destinations() (tasks []Task, summary string) {
 		case known || added:
 			t.Need = TestDestination
 			t.Text = "It has no backup of the restored cluster. Test it, and back up."
-			t.Command = command("backup destinations test", name)
+			t.Command = command("backup test", name)
 		default:
 			t.Need = AddDestination
 			t.Text = onlyConfigured(lost)

@@ -14,7 +14,7 @@ import (
 )
 
 // Check returns the number of calls of root in README.md and the pages under docs, and an error for each one that names a
-// command or flag that does not exist.
+// command or flag that does not exist, or a command by another name than help lists.
 func Check(repository fs.FS, root *cobra.Command) (count int, problems []error) {
 	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch inDocs := strings.HasPrefix(name+"/", "docs/"); {
@@ -145,9 +145,12 @@ func resolve(c *cobra.Command, words []string) error {
 			if !hasValue && f.NoOptDefVal == "" && i+1 < len(words) && !strings.HasPrefix(words[i+1], "--") {
 				i++
 			}
+		case !c.HasSubCommands() || strings.Contains(c.Use, " "): // an argument
 		case below(c, word) != nil:
 			c = below(c, word)
-		case !c.HasSubCommands() || strings.Contains(c.Use, " "): // an argument
+			if c.Hidden || c.Name() != word {
+				return fmt.Errorf("help does not list %q", c.Parent().CommandPath()+" "+word)
+			}
 		case placeholder.MatchString(word):
 			return nil
 		default:

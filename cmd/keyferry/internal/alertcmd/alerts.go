@@ -16,8 +16,8 @@ func AlertsCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alerts",
 		Short: "List the problems of all nodes, and what to do about them",
-		Long: `List the problems, warnings and notes of all nodes that are online, the most urgent first. An alert
-ends automatically when its cause is gone.`,
+		Long: `List the problems of all nodes that are online, by severity: Urgent, Warning and Note. In JSON, these are
+bad, warn and info. An alert ends automatically when its cause is gone.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			list, err := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
@@ -25,13 +25,13 @@ ends automatically when its cause is gone.`,
 				return err
 			}
 			if check && slices.ContainsFunc(list, needsAttention) {
-				return base.WithStatus(base.ExitNo, errors.New("the cluster has a problem or a warning"))
+				return base.WithStatus(base.ExitNo, errors.New("the cluster has an urgent problem or a warning"))
 			}
 			return nil
 		},
 	}
 
-	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is a problem or a warning")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if there is an urgent problem or a warning")
 	base.AddVerb(c, "list", c.Short)
 	return c
 }

@@ -32,7 +32,7 @@ func existingRecipient(ctx context.Context, a *base.App, q api.PutRecipientReque
 	base.Compare(e, "--from", has.From, wanted.From)
 	base.Compare(e, "--user", has.User, wanted.User)
 	base.Compare(e, "--tls", has.TLS, wanted.TLS)
-	base.Compare(e, "--severity", has.Severity, wanted.Severity)
+	base.Compare(e, "--severity", severityName(has.Severity), severityName(wanted.Severity))
 	base.Compare(e, "--no-approvals", !has.Approvals, !wanted.Approvals)
 	base.Compare(e, "--key-labels", has.KeyLabels, wanted.KeyLabels)
 	if has.Issuers != wanted.Issuers {

@@ -23,14 +23,12 @@ deliveries, and those of the configuration files. More in docs/guides/notificati
 		RunE: base.Call(a, api.ListRecipients, nil, func(list []fsm.Recipient, row func(...any)) {
 			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY")
 			for _, r := range list {
-				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), r.Severity, words.ByWord(r.Saved.By))
+				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), severityName(r.Severity), words.ByWord(r.Saved.By))
 			}
 		}),
 	})
 
-	test := notificationsTest(a)
-	test.Example = "  keyferry notifications recipients test on-call"
-	c.AddCommand(recipientCreate(a), test, a.AddOutputFlag(&cobra.Command{
+	c.AddCommand(recipientCreate(a), notificationsTest(a), a.AddOutputFlag(&cobra.Command{
 		Use:     "remove NAME",
 		Short:   "Remove a recipient from all nodes",
 		Example: "  keyferry notifications recipients remove pki-team",
@@ -57,6 +55,7 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 		PreRunE: a.Requires(api.PutRecipient.Operation),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.Recipient = args[0]
+			q.Severity = severityValue(q.Severity)
 			q.Approvals = new(!noApprovals)
 			q.Issuers, q.Version, err = shared.Read(c)
 			for _, s := range []struct {
@@ -90,7 +89,8 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 	f.StringVar(&q.SMTP, "smtp", "", "`host:port` of the mail server")
 	f.StringVar(&q.User, "user", "", "`user` who logs in at the server")
 	f.StringVar(&q.TLS, "tls", "", "`encryption`: starttls, implicit or none (default: by the port)")
-	f.StringVar(&q.Severity, "severity", "warn", "the least `severity` that is sent: bad, warn or info")
+	f.StringVar(&q.Severity, "severity", "warn", "the least `severity` that is sent: urgent, warning or note; or as in JSON, bad, warn or info")
+	base.SetChoices(c, "severity", "urgent", "warning", "note")
 	f.BoolVar(&bearer, "bearer", false, "send a secret in the header Authorization")
 	f.BoolVar(&signing, "signed", false, "sign each request of the kind json with a secret")
 	f.BoolVar(&noApprovals, "no-approvals", false, "do not send requests that wait for approval")

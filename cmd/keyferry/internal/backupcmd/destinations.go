@@ -25,9 +25,7 @@ node. More in docs/guides/backups.md.`,
 		RunE:    func(c *cobra.Command, _ []string) error { return listDestinations(c.Context(), a) },
 	})
 
-	test := backupTest(a)
-	test.Example = "  keyferry backup destinations test nas"
-	c.AddCommand(destinationCreate(a), test, a.AddOutputFlag(&cobra.Command{
+	c.AddCommand(destinationCreate(a), backupTest(a), a.AddOutputFlag(&cobra.Command{
 		Use:     "remove NAME",
 		Short:   "Remove a destination from all nodes; its files stay",
 		Example: "  keyferry backup destinations remove nas",

@@ -43,7 +43,7 @@ func drillSource(ctx context.Context, a *base.App, cl *api.Client, args []string
 	fmt.Fprintf(a.Err, "Backup %s in %s\n", base.Printable(chosen.File), chosen.Target)
 	if v.Code != nil && chosen.Created.Before(v.Code.Set.Truncate(time.Second)) {
 		fmt.Fprintln(a.Err, `Warning: this backup is older than the current recovery code, so it needs an earlier one. `+
-			`To test the current code, activate the slots and run "keyferry backup now" first.`)
+			`To test the current code, activate the slots and run "keyferry backup create" first.`)
 	}
 
 	source := base.BackupSource{Stored: chosen.Path()}
@@ -72,7 +72,7 @@ func drillCandidates(ctx context.Context, a *base.App, cl *api.Client, v backups
 		return nil, fmt.Errorf(
 			"this node has stored no backup in a destination named %q: \"keyferry backup list\" shows the stored backups", destination)
 	case len(files) == 0:
-		return nil, errors.New("this node has stored no backup: create one with \"keyferry backup now\", or name a file")
+		return nil, errors.New("this node has stored no backup: create one with \"keyferry backup create\", or name a file")
 	case unlisted != nil:
 		fmt.Fprintf(a.Err, "Warning: %s\n", base.Printable(unlisted.Error()))
 	}

@@ -25,9 +25,15 @@ func Plain(c *cobra.Command) *cobra.Command {
 // IsPlain reports whether Plain has marked a command.
 func IsPlain(c *cobra.Command) bool { return c.Annotations[plainNote] != "" }
 
+const repeatsNote = "repeats"
+
+// RepeatsNoun reports whether AddVerb has added a command.
+func RepeatsNoun(c *cobra.Command) bool { return c.Annotations[repeatsNote] != "" }
+
 // AddVerb adds a verb that does the same as its noun alone.
 func AddVerb(noun *cobra.Command, verb, short string) {
 	c := &cobra.Command{Use: verb, Short: short, Args: noun.Args, PreRunE: noun.PreRunE, RunE: noun.RunE, PostRun: noun.PostRun}
+	c.Annotations = map[string]string{repeatsNote: "true"}
 	c.Flags().AddFlagSet(noun.Flags())
 	noun.AddCommand(c)
 }

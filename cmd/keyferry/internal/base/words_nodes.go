@@ -68,5 +68,5 @@ func clockText(c api.NodeClock) string {
 
 // SeverityWord returns the word that introduces a problem.
 func SeverityWord(p situation.Problem) string {
-	return cmp.Or(map[string]string{situation.Bad: "Problem", situation.Warn: "Warning"}[p.Severity], "Note")
+	return cmp.Or(map[string]string{situation.Bad: "Urgent", situation.Warn: "Warning"}[p.Severity], "Note")
 }

@@ -17,7 +17,7 @@ func keysCRL(a *base.App) *cobra.Command {
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and signing need its slot to be active.`,
 	}
-	c.AddCommand(crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlDownload(a), crlImport(a), crlConfirm(a))
+	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlDownload(a), crlImport(a), crlConfirm(a))
 	return c
 }
 
@@ -72,7 +72,7 @@ func crlSign(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "sign SLOT KEY",
 		Short:   "Sign a new CRL",
-		Long:    `Sign a CRL with all revocations of a CA key on this node. Then publish it: see "keyferry keys crl download".`,
+		Long:    `Sign a CRL with all revocations of a CA key on this node. Then publish it: "keyferry keys crl show --file" saves it.`,
 		Example: "  keyferry keys crl sign RootCA root-2026 --dry-run",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -99,11 +99,10 @@ func crlDownload(a *base.App) *cobra.Command {
 	var file string
 	var asPEM bool
 	c := &cobra.Command{
-		Use:     "download SLOT KEY --file FILE",
-		Short:   "Save the current CRL",
-		Long:    "Save the current CRL of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
-		Example: "  keyferry keys crl download RootCA root-2026 --file /var/www/pki/root.crl\n  keyferry keys crl download RootCA root-2026 --pem >root.crl.pem",
-		Args:    cobra.ExactArgs(2),
+		Use:   "download SLOT KEY --file FILE",
+		Short: "Save the current CRL",
+		Long:  "Save the current CRL of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
+		Args:  cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if file == "" && !asPEM {
 				return errors.New("name a file with --file, or print the CRL as text with --pem")

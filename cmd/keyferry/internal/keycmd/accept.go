@@ -25,7 +25,7 @@ on nodes or in backups; your name and the reason are recorded. --withdraw has it
 does a change: the key can be copied, appears on another token, or is gone. If its backup becomes
 outdated or is lost, that is reported until you accept the key again.
 
-SLOT can be omitted if only one slot has a key with that name. "keyferry coverage --show stuck"
+SLOT can be omitted if only one slot has a key with that name. "keyferry keys list --show stuck"
 lists such keys that nodes lack, and "keyferry backup coverage" those that backups lack.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) (err error) {

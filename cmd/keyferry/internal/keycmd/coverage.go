@@ -27,7 +27,9 @@ func CoverageCommand(a *base.App) *cobra.Command {
   stuck                cannot be copied to nodes that lack them
   accepted             stay where they are, as somebody has accepted
   certificates-differ  with different certificates on some nodes
-  present, incomplete, missing, differs, not-extractable, slot-down, removed, left-out, unknown
+  vanished             their last copy is gone without a decision: restore them, or confirm their loss
+  destroyed            destroyed or being destroyed, with the progress on each node
+  present, incomplete, missing, differs, not-extractable, slot-closed, removed, left-out, unknown
 
 --why adds the reason for each gap, what to do, and since when it exists.
 
@@ -38,8 +40,13 @@ also as JSON.`,
 			if gaps && show != "" && show != "gaps" {
 				return base.UsageError("--gaps and --show cannot be combined: --gaps means --show gaps")
 			}
-			if gaps {
+			switch {
+			case gaps:
 				show = "gaps"
+			case show == "slot-closed":
+				show = "slot-down" // its name in the API
+			case show == showVanished || show == showDestroyed:
+				return listAbsent(a, c, show, slot)
 			}
 			filtered := show+on+text != ""
 			if certificates && filtered {
@@ -70,7 +77,7 @@ also as JSON.`,
 	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
 	c.Flags().StringVar(&show, "show", "", "only keys in this `state`")
 	base.SetChoices(c, "show", "gaps", "alone", "stuck", "accepted", "certificates-differ", "present", "incomplete", "missing", "differs", "not-extractable",
-		"slot-down", "removed", "left-out", "unknown")
+		"slot-closed", "removed", "left-out", "unknown", showVanished, showDestroyed)
 	c.Flags().StringVar(&on, "node", "", "only keys on this `node`, or with --show in that state there")
 	c.Flags().StringVar(&text, "text", "", "only keys with this `text` in their label or ID, or at the start of their fingerprint")
 	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
@@ -152,7 +159,7 @@ func coverageTable(list []coverage.KeyCoverage, row func(...any)) {
 	for _, k := range list {
 		cells := []any{k.Slot, cmp.Or(k.Key.Label, k.Key.ID), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint)}
 		for _, n := range nodes {
-			cells = append(cells, k.Nodes[n])
+			cells = append(cells, base.PresenceWord(k.Nodes[n]))
 		}
 		row(cells...)
 	}

@@ -106,7 +106,7 @@ func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error 
 func warnOfBlocked(ctx context.Context, a *base.App, made issuing.Created) {
 	d, err := api.GetKey.Call(ctx, a.Client(), api.KeyRef{Slot: made.Slot, Key: made.Fingerprint})
 	if err != nil {
-		fmt.Fprintln(a.Err, `It is not known whether all nodes can take the key: see "keyferry coverage --why".`)
+		fmt.Fprintln(a.Err, `It is not known whether all nodes can take the key: see "keyferry keys list --why".`)
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(d.Nodes)) {

@@ -55,12 +55,12 @@ Without --confirm, the command shows the consequences, and destroys nothing.`,
 			}
 			p, err := awaitDestruction(c.Context(), a, d)
 			if err != nil {
-				return fmt.Errorf(`the order to destroy the key was given, but its result is not known: %w. See "keyferry keys destroyed"`, err)
+				return fmt.Errorf(`the order to destroy the key was given, but its result is not known: %w. See "keyferry keys list --show destroyed"`, err)
 			}
 			a.Result = p.order
 			fmt.Fprintln(a.Out, base.Printable(p.words()+wayBack(key)))
 			if len(p.busy)+len(p.failed) > 0 {
-				return errors.New(`the key is not destroyed on all online nodes yet. They go on trying: "keyferry keys destroyed" shows the progress`)
+				return errors.New(`the key is not destroyed on all online nodes yet. They go on trying: "keyferry keys list --show destroyed" shows the progress`)
 			}
 			return nil
 		},
@@ -158,7 +158,7 @@ func (p destroyProgress) words() string {
 		text += fmt.Sprintf(" Not finished after %.0f seconds: %s.", destroyTimeout.Seconds(), strings.Join(p.busy, ", "))
 	}
 	if len(p.later) > 0 {
-		text += fmt.Sprintf(` It stays on %s until the node is online and the slot is active there: "keyferry keys destroyed" shows the progress.`,
+		text += fmt.Sprintf(` It stays on %s until the node is online and the slot is active there: "keyferry keys list --show destroyed" shows the progress.`,
 			strings.Join(p.later, ", "))
 	}
 	return text

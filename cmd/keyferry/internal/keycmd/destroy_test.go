@@ -22,7 +22,7 @@ func TestDestroyProgress(t *testing.T) {
 
 	seats["closed"] = fsm.Seat{State: fsm.Down}
 	const want = `The key k (0a) is destroyed on done. It has failed on broken: read-only. Not finished after 30 seconds: listed, slow. ` +
-		`It stays on closed, offline until the node is online and the slot is active there: "keyferry keys destroyed" shows the progress.`
+		`It stays on closed, offline until the node is online and the slot is active there: "keyferry keys list --show destroyed" shows the progress.`
 	if got := sortDestruction(d, []coverage.KeyCopy{{Node: "listed"}}, nodes, seats).words(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -17,22 +17,24 @@ func keysDestroyed(a *base.App) *cobra.Command {
 		Use:   "destroyed",
 		Short: "List destroyed keys, and the progress on each node",
 		Args:  cobra.NoArgs,
-		RunE: base.Call(a, api.ListDestroyedKeys, nil, func(list []fsm.Destruction, row func(...any)) {
-			row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
-			for _, d := range list {
-				if len(d.Nodes) == 0 {
-					row(base.OrDash(d.Key.Label), d.Slot, d.Key.Fingerprint, base.Ago(d.Time), d.By, "-", "no node had it", "")
-				}
-				for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
-					n := d.Nodes[name]
-					state := "not yet"
-					if !n.Time.IsZero() {
-						state = base.Ago(n.Time)
-					}
-					row(base.OrDash(d.Key.Label), d.Slot, d.Key.Fingerprint, base.Ago(d.Time), d.By, name, state, n.Problem)
-				}
+		RunE:  base.Call(a, api.ListDestroyedKeys, nil, destroyedTable),
+	}
+}
+
+func destroyedTable(list []fsm.Destruction, row func(...any)) {
+	row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
+	for _, d := range list {
+		if len(d.Nodes) == 0 {
+			row(base.OrDash(d.Key.Label), d.Slot, d.Key.Fingerprint, base.Ago(d.Time), d.By, "-", "no node had it", "")
+		}
+		for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
+			n := d.Nodes[name]
+			state := "not yet"
+			if !n.Time.IsZero() {
+				state = base.Ago(n.Time)
 			}
-		}),
+			row(base.OrDash(d.Key.Label), d.Slot, d.Key.Fingerprint, base.Ago(d.Time), d.By, name, state, n.Problem)
+		}
 	}
 }
 

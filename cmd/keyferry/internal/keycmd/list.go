@@ -9,6 +9,6 @@ import (
 func keysList(a *base.App) *cobra.Command {
 	c := CoverageCommand(a)
 	c.Use = "list [SLOT]"
-	c.Short = "List keys, and the nodes that hold them"
+	c.Short = "List keys and the nodes that hold them, or the vanished or destroyed keys"
 	return c
 }

@@ -44,7 +44,7 @@ func keylessTable(list []keysync.KeylessCertificate, why bool, row func(...any))
 		var lacks []string
 		for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
 			if p := c.Nodes[node]; p != coverage.Present {
-				lacks = append(lacks, fmt.Sprintf("%s (%s)", node, p))
+				lacks = append(lacks, fmt.Sprintf("%s (%s)", node, base.PresenceWord(p)))
 			}
 		}
 		row(c.Slot, base.OrDash(c.Label), base.OrDash(c.Subject), fmt.Sprintf("%.16s", c.SHA256),

@@ -85,10 +85,11 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	for _, n := range slices.Sorted(maps.Keys(d.Nodes)) {
 		i := slices.IndexFunc(d.Copies, func(c coverage.KeyCopy) bool { return c.Node == n })
 		if i < 0 {
-			row(n, d.Nodes[n], "-", "-", "-", base.Ago(d.Lacking[n]), d.Reasons[n])
+			row(n, base.PresenceWord(d.Nodes[n]), "-", "-", "-", base.Ago(d.Lacking[n]), d.Reasons[n])
 			continue
 		}
-		row(n, d.Nodes[n], base.OrDash(d.Copies[i].Label), base.OrDash(d.Copies[i].ID), d.Copies[i].Certificates, base.Ago(d.Copies[i].Since), d.Reasons[n])
+		row(n, base.PresenceWord(d.Nodes[n]), base.OrDash(d.Copies[i].Label), base.OrDash(d.Copies[i].ID), d.Copies[i].Certificates,
+			base.Ago(d.Copies[i].Since), d.Reasons[n])
 	}
 	if len(d.Unlike)+len(d.Deleted) > 0 {
 		row("")

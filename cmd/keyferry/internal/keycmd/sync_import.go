@@ -1,6 +1,7 @@
 package keycmd
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,12 @@ func syncImport(a *base.App) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Import the keys of a package",
+		Short: "Import the keys of a package, or the receipt of another node",
 		Long: `Import the keys of a package into this node's token. Existing keys are skipped, and nothing is
-overwritten, so you can repeat an import.`,
+overwritten, so you can repeat an import.
+
+If the file is a receipt, this node verifies its signature, and that it belongs to a package of this
+cluster. Then all nodes know the result, and who imported it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := files.Open(args[0])
@@ -26,7 +30,16 @@ overwritten, so you can repeat an import.`,
 				return err
 			}
 			defer f.Close()
-			s, err := api.UploadPackage.Call(c.Context(), a.Client(), api.PackageFile{File: f})
+
+			in := bufio.NewReader(f)
+			switch isReceipt := keysync.IsReceipt(in); {
+			case isReceipt && dryRun:
+				return base.UsageError(`a receipt has no dry run: check it with "keyferry sync verify"`)
+			case isReceipt:
+				return importReceipt(a, c, in)
+			}
+
+			s, err := api.UploadPackage.Call(c.Context(), a.Client(), api.PackageFile{File: in})
 			if err != nil {
 				return err
 			}
@@ -45,7 +58,7 @@ overwritten, so you can repeat an import.`,
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "store the package on the node, and show what its import would do")
-	return c
+	return base.AddCheckFlag(c, "a receipt reports a key that was not imported")
 }
 
 var previewWords = map[string]string{keysync.ActionImport: "would be imported", keysync.ActionSkip: "would be skipped: exists",

@@ -1,6 +1,8 @@
 package keycmd
 
 import (
+	"io"
+
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/sys/files"
@@ -25,8 +27,9 @@ func receiptExport(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export PACKAGE --file FILE",
 		Short: "Write the receipt of a package to a file",
-		Long: "Write the receipt of a package to a file. Name the package by its id or the SHA-256 of its file. " +
-			"This also works while the node is not connected to the cluster.",
+		Long: `Write the receipt of a package to a file. It has the result for each key on one node, which has signed it.
+Connected nodes exchange receipts automatically. A node that is not connected writes its receipt with this
+command, and another one reads it with "keyferry sync import".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.Client()
@@ -59,14 +62,18 @@ it. Importing a receipt again changes nothing.`,
 				return err
 			}
 			defer f.Close()
-			r, err := api.UploadReceipt.Call(c.Context(), a.Client(), api.ReceiptFile{File: f})
-			if err := a.Show(r, err, func(row func(...any)) { receiptTable(r, row) }); err != nil {
-				return err
-			}
-			return failedImports(a, c, r)
+			return importReceipt(a, c, f)
 		},
 	}
 	return base.AddCheckFlag(c, "the receipt reports a key that was not imported")
+}
+
+func importReceipt(a *base.App, c *cobra.Command, file io.Reader) error {
+	r, err := api.UploadReceipt.Call(c.Context(), a.Client(), api.ReceiptFile{File: file})
+	if err := a.Show(r, err, func(row func(...any)) { receiptTable(r, row) }); err != nil {
+		return err
+	}
+	return failedImports(a, c, r)
 }
 
 // failedImports warns of the keys that the node of a receipt has not imported.

@@ -18,12 +18,14 @@ func keysVanished(a *base.App) *cobra.Command {
 it, or it was only on a node or token that the cluster no longer has. An alert stays until each is
 back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-loss").`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListVanishedKeys, nil, func(list []fsm.Vanished, row func(...any)) {
-			row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY")
-			for _, v := range list {
-				row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())
-			}
-		}),
+		RunE: base.Call(a, api.ListVanishedKeys, nil, vanishedTable),
+	}
+}
+
+func vanishedTable(list []fsm.Vanished, row func(...any)) {
+	row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY")
+	for _, v := range list {
+		row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())
 	}
 }
 

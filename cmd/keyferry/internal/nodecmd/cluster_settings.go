@@ -12,13 +12,30 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// clusterSettings does what "cluster set" does, and shows the settings if it has nothing to set.
 func clusterSettings(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "settings",
-		Short: "Show the settings of the cluster, and who is changing them",
-		Args:  cobra.NoArgs,
-		RunE:  base.Call(a, api.GetSettings, nil, settingsTable),
+	c := clusterSet(a)
+	c.Use = "settings [SETTING VALUE]..."
+	c.Short = "Show or change the settings of the cluster"
+	c.Long = "Without arguments, show the settings of the cluster, and who is changing them.\n\n" + c.Long
+
+	shows := func(args []string) bool { return len(args) == 0 && !c.Flags().Changed("offline") }
+	check := c.Args
+	c.Args = func(c *cobra.Command, args []string) error {
+		if shows(args) {
+			return nil
+		}
+		return check(c, args)
 	}
+
+	set := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if shows(args) {
+			return base.Call(a, api.GetSettings, nil, settingsTable)(c, args)
+		}
+		return set(c, args)
+	}
+	return c
 }
 
 func settingsTable(v settings.View, row func(...any)) {

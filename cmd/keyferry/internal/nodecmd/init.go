@@ -23,7 +23,7 @@ node that joins then needs its own.
 The keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
 create one there and name it with --admin-token. The command asks for its authentication code.
 
---offline declares the cluster an offline machine for a root CA: see "keyferry cluster set".
+--offline declares the cluster an offline machine for a root CA: see "keyferry cluster settings".
 
 The command prints a setup code for creating the first administrator in WebConf, and the
 fingerprint that the browser should show. After an interruption, run it again.`,

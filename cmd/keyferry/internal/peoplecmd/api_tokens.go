@@ -183,10 +183,14 @@ func tokenShow(a *base.App) *cobra.Command {
 	})
 
 	return &cobra.Command{
-		Use:   "show API-TOKEN",
-		Short: "Show the account, roles and expiry of an API token",
-		Args:  cobra.ExactArgs(1),
+		Use:   "show [API-TOKEN]",
+		Short: "Show the account, roles and expiry of an API token; by default of the one in use",
+		Args:  cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return tokenWhoami(a).RunE(c, args)
+			}
+
 			id, err := tokenID(c.Context(), a, args[0])
 			if err != nil {
 				return err

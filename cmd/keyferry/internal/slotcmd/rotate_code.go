@@ -18,8 +18,7 @@ func slotRotate(a *base.App) *cobra.Command {
 	}
 	return forGenerated(a, rotate, "rotate-code", "rotate", "Replace the generated authentication code of a slot",
 		`Replace the generated authentication code of a slot on this node. Nobody sees the old or the new one.
-Applications that get the code from Keyferry get the new one; open sessions of others may break.
-To do this regularly, use "slots schedule-rotation".`)
+Applications that get the code from Keyferry get the new one; open sessions of others may break.`)
 }
 
 // isRefused tells whether the token of a slot of this node refuses the stored code.

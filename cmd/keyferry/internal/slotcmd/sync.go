@@ -41,11 +41,11 @@ cannot fill every HSM.
 automatically. Private ones are never copied.
 
 --certificates on also copies certificates that belong to no key, if keys are copied automatically.
-They can be trust anchors: check them first with "keyferry coverage --certificates".
+They can be trust anchors: check them first with "keyferry keys list --certificates".
 
 --deletions is for programs that delete old keys themselves, as in key rollovers. A key that a
 program deletes on one node is deleted on the others after this time, unless somebody keeps it
-("keyferry sync keep"). With "stay" the others keep it. Setting a time needs the same approvals
+("keyferry keys restore"). With "stay" the others keep it. Setting a time needs the same approvals
 as destroying and removing keys.
 
 --non-extractable orders each key to become non-extractable as soon as all participating nodes
@@ -222,7 +222,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 	for _, d := range p.Objects {
 		for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
 			if is, why := d.Nodes[name], d.Reasons[name]; is != coverage.Present || why != "" {
-				row("Data object "+base.OrDash(d.Called()), strings.TrimSuffix(name+": "+string(is)+": "+why, ": "))
+				row("Data object "+base.OrDash(d.Called()), strings.TrimSuffix(name+": "+base.PresenceWord(is)+": "+why, ": "))
 			}
 		}
 	}
