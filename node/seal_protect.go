@@ -113,7 +113,7 @@ func (m *Member) recordUnsealing(by fsm.Actor, wrong int) {
 
 	act := acts.Act{Actor: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}
 	if err := m.host.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
-		m.log.Error("that the node key was opened is not in the audit trail", "by", by, "error", err)
+		m.log.Error("that the node key was opened is not in the audit log", "by", by, "error", err)
 	}
 }
 

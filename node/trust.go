@@ -96,7 +96,7 @@ func (m *Member) IdentityKey(name, kid string) (*ecdsa.PublicKey, error) {
 	}
 	key, _, err := m.Trust.keyNamed(n, kid, m.node.cfg.Now())
 	if err != nil {
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that thumbprint", name)})
+		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that fingerprint", name)})
 	}
 	return key, nil
 }

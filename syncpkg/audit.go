@@ -32,8 +32,8 @@ type AuditEnd struct {
 }
 
 var (
-	checkpointKind = statementKind{"the signature under the audit trail", typeAuditCheckpoint, MaxAuditStatement}
-	auditEndKind   = statementKind{"the end of the audit trail", typeAuditEnd, MaxAuditStatement}
+	checkpointKind = statementKind{"the signature under the audit log", typeAuditCheckpoint, MaxAuditStatement}
+	auditEndKind   = statementKind{"the end of the audit log", typeAuditEnd, MaxAuditStatement}
 )
 
 // SignAuditCheckpoint returns c as a compact JWS, with its time cut to a whole second.

@@ -102,7 +102,7 @@ func keysByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	if now.status != http.StatusOK || past.status != http.StatusOK || now.body == past.body {
 		t.Errorf("the keys that signatures are verified with: %d %s, %d %s", now.status, now.body, past.status, past.body)
 	}
-	alice.get(paths.IdentityKey("node1", kid[1:])).wants(t, http.StatusNotFound, "has and had no identity key with that thumbprint")
+	alice.get(paths.IdentityKey("node1", kid[1:])).wants(t, http.StatusNotFound, "has and had no identity key with that fingerprint")
 	if s := a.State(); s.Nodes["node1"].Key == before.Nodes["node1"].Key || s.Nodes["node1"].Changing {
 		t.Error("the key is the old one, or is still admitted")
 	}

@@ -8,7 +8,7 @@ import (
 // CRLType is the media type of a revocation list in DER (RFC 2585).
 const CRLType = "application/pkix-crl"
 
-// MaxCRLFile limits a file with revocation lists, in bytes. The longest list fits, also in PEM and UTF-16.
+// MaxCRLFile limits a file with revocation lists, in bytes. The longest CRL fits, also in PEM and UTF-16.
 const MaxCRLFile = issuing.MaxCRLFile
 
 // GetCRL returns the settings and the state of a CA key's revocation list, with the certificates
@@ -33,7 +33,7 @@ type SetCRLRequest struct {
 }
 
 // RevokeCertificate revokes a certificate that the CA key in the path has signed. This cannot be
-// undone. Programs learn of it from the next list: see SignCRL, or set sign.
+// undone. Programs learn of it from the next CRL: see SignCRL, or set sign.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
 	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: fsm.MayManageKeys, Reach: Network,
@@ -50,19 +50,19 @@ var PreviewRevocation = declare[issuing.Review](Spec{
 type RevokeCertificateRequest struct {
 	KeyRef
 	issuing.Revoking
-	Sign bool `json:"sign,omitempty"` // Also sign a new list, with one request for approval. This needs the key on this node, in an active slot.
+	Sign bool `json:"sign,omitempty"` // Also sign a new CRL, with one request for approval. This needs the key on this node, in an active slot.
 }
 
 var exampleRevoking = RevokeCertificateRequest{KeyRef: exampleKey, Revoking: issuing.Revoking{Serial: "5f3a9c01", Reason: "superseded", Unrecorded: true}}
 
-// A CRLResult describes an action on a revocation list, and the list afterwards.
+// A CRLResult describes an action on a revocation list, and the CRL afterwards.
 type CRLResult struct {
 	issuing.Review
-	Number string            `json:"number,omitempty"` // The number of the list that was signed. Another node may have signed a later one since.
+	Number string            `json:"number,omitempty"` // The number of the CRL that was signed. Another node may have signed a later one since.
 	CRL    issuing.CRLStatus `json:"crl"`
 }
 
-// SignCRL signs a list with all revocations of a key, and makes it the current one. It needs the
+// SignCRL signs a CRL with all revocations of a key, and makes it the current one. It needs the
 // key on this node, in an active slot.
 var SignCRL = declare[CRLResult](Spec{
 	Name: "SignCRL", Summary: "Sign a revocation list",
@@ -81,8 +81,8 @@ var PreviewCRL = declare[issuing.CRLPlan](Spec{
 	Method: get, Path: "/slots/:slot/key/:key/crl/preview", May: fsm.MayManageKeys, Reach: Network,
 }, exampleKey)
 
-// ImportCRL continues the lists that the key has signed earlier: later lists have their entries, and
-// higher numbers. It removes only holds that a later list has released. The warnings name what it leaves out.
+// ImportCRL continues the CRLs that the key has signed earlier: later CRLs have their entries, and
+// higher numbers. It removes only holds that a later CRL has released. The warnings name what it leaves out.
 var ImportCRL = declare[CRLResult](Spec{
 	Name: "ImportCRL", Summary: "Import revocation lists",
 	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
@@ -102,14 +102,14 @@ type ImportCRLRequest struct {
 
 var exampleImporting = ImportCRLRequest{exampleKey, issuing.Importing{File: []byte("-----BEGIN X509 CRL-----\n...")}}
 
-// ConfirmCRL states that a key has signed no later list than the one that the cluster knows. It is
-// for an unconfirmed list whose last published file cannot be imported.
+// ConfirmCRL states that a key has signed no later CRL than the one that the cluster knows. It is
+// for an unconfirmed CRL whose last published file cannot be imported.
 var ConfirmCRL = declare[issuing.CRLStatus](Spec{
 	Name: "ConfirmCRL", Summary: "Confirm that no later revocation list exists",
 	Method: post, Path: "/slots/:slot/key/:key/crl/confirm", May: fsm.MayManageKeys, Reach: Network,
 }, exampleKey)
 
-// DownloadCRL returns the current list of a key. It refuses while the list is unconfirmed.
+// DownloadCRL returns the current CRL of a key. It refuses while the CRL is unconfirmed.
 var DownloadCRL = declare[File](Spec{
 	Name: "DownloadCRL", Summary: "Download a revocation list",
 	Method: get, Path: "/slots/:slot/key/:key/crl/file", May: fsm.MayView, Reach: Network, Produces: CRLType,

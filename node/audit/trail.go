@@ -87,7 +87,7 @@ func (t *Trail) Watch(ctx context.Context) {
 		if due, ok := t.due(s, time.Now()); ok {
 			if wait = max(time.Until(due), time.Until(retry)); wait <= 0 {
 				if err := t.Sign(ctx, s); err != nil {
-					t.h.Log.Warn("the audit trail was not signed; another try follows", "error", err)
+					t.h.Log.Warn("the audit log was not signed; another try follows", "error", err)
 					retry = time.Now().Add(signRetry)
 					wait = signRetry
 				}
@@ -118,7 +118,7 @@ func (t *Trail) Look(ctx context.Context, s *fsm.State) {
 	if !alarm {
 		return
 	}
-	t.h.Log.Error("the audit trail is not what it was", "error", err)
+	t.h.Log.Error("the audit log is not what it was", "error", err)
 	if err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteAuditDiffers, "cluster/"+s.Cluster.ID, fsm.Failed, err.Error()); err != nil {
 		t.h.Log.Error("that could not be recorded", "error", err)
 	}
@@ -135,12 +135,12 @@ func (t *Trail) check(s *fsm.State) error {
 	} else {
 		t.base = s.Audit[0].Seq
 		if t.base == 1 && prev != fsm.ChainStart(s.Cluster.ID) {
-			return errors.New("the audit trail begins as that of another cluster")
+			return errors.New("the audit log begins as that of another cluster")
 		}
 	}
 	for _, e := range s.Audit[from:] {
 		if e.Chained(prev) != e.Hash {
-			return fmt.Errorf("entry %d of the audit trail does not fit its hash: it, or what was before it, was changed", e.Seq)
+			return fmt.Errorf("entry %d of the audit log does not fit its hash: it, or what was before it, was changed", e.Seq)
 		}
 		prev, t.checked = e.Hash, e
 	}
@@ -154,13 +154,13 @@ func (t *Trail) compare(s *fsm.State) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("this node's last signature under the audit trail cannot be read: %w", err)
+		return fmt.Errorf("this node's last signature under the audit log cannot be read: %w", err)
 	}
 	if own.Seq > lastEntry(s).Seq && time.Since(t.began) > catchUpTime && t.h.Cluster.Status().Quorum {
-		return fmt.Errorf("the audit trail ends before entry %d, which this node signed", own.Seq)
+		return fmt.Errorf("the audit log ends before entry %d, which this node signed", own.Seq)
 	}
 	if e, ok := s.EntryAt(own.Seq); ok && e.Hash != own.Hash {
-		return fmt.Errorf("the audit trail is not the one that this node signed: they differ at entry %d, or before", own.Seq)
+		return fmt.Errorf("the audit log is not the one that this node signed: they differ at entry %d, or before", own.Seq)
 	}
 	return nil
 }

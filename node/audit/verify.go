@@ -154,7 +154,7 @@ func (v *verifier) processLine(text []byte) bool {
 			err = v.begin(l.Header)
 		}
 		if err != nil {
-			v.report("line 1: this is not an exported audit trail, or its header was changed: %v", err)
+			v.report("line 1: this is not an exported audit log, or its header was changed: %v", err)
 			return false
 		}
 	case v.end != "":

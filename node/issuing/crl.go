@@ -28,19 +28,19 @@ type CRLStatus struct {
 	Fingerprint string          `json:"fingerprint"`
 	Settings    fsm.CRLSettings `json:"settings"`
 
-	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without lists. Until the last published list is imported, or a person
-	// confirms that there is no later one, no list is signed or served.
+	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without CRLs. Until the last published CRL is imported, or a person
+	// confirms that there is no later one, no CRL is signed or served.
 	Unconfirmed bool        `json:"unconfirmed"`
 	Current     *CurrentCRL `json:"current,omitempty"`
-	Unlisted    int         `json:"unlisted"`       // how many revocations the current list lacks
-	Path        string      `json:"path,omitempty"` // at which each node serves the list without a login
+	Unlisted    int         `json:"unlisted"`       // how many revocations the current CRL lacks
+	Path        string      `json:"path,omitempty"` // at which each node serves the CRL without a login
 
-	KeyGone   bool `json:"key_gone,omitempty"`   // no node has the key, so no further list can be signed
-	CAInvalid bool `json:"ca_invalid,omitempty"` // the key has no valid CA certificate, so programs cannot verify the list
+	KeyGone   bool `json:"key_gone,omitempty"`   // no node has the key, so no further CRL can be signed
+	CAInvalid bool `json:"ca_invalid,omitempty"` // the key has no valid CA certificate, so programs cannot verify the CRL
 	Uncovered int  `json:"uncovered,omitempty"`  // how many revoked certificates are still valid, and have an earlier name of the CA
 	Waiting   int  `json:"waiting,omitempty"`    // how many revocations wait for approval
 
-	Proposed *presets.CRLProposal `json:"proposed,omitempty"` // the settings that suit the CA, until Keyferry has signed a list
+	Proposed *presets.CRLProposal `json:"proposed,omitempty"` // the settings that suit the CA, until Keyferry has signed a CRL
 	Warning  string               `json:"warning,omitempty"`  // why the default validity does not suit the CA
 
 	Certificates []Issued `json:"certificates"` // those that it has signed or revoked, the latest first
@@ -69,7 +69,7 @@ type Issued struct {
 	Until   time.Time `json:"not_after,omitzero"`
 	CA      bool      `json:"ca,omitempty"`
 	Revoked *Revoked  `json:"revoked,omitempty"`
-	Listed  bool      `json:"listed,omitempty"` // the current list has its revocation
+	Listed  bool      `json:"listed,omitempty"` // the current CRL has its revocation
 	NoCRL   bool      `json:"no_crl,omitempty"` // it is known to have no CRL address
 
 	// Request is the ID of an open request to revoke it, or to change the reason.
@@ -247,10 +247,10 @@ func fromRecord(r fsm.IssuedCertificate) Issued {
 
 // A CRLChange changes the settings of a list. Fields that are absent stay as they are.
 type CRLChange struct {
-	On        *bool `json:"on,omitempty"`        // Keyferry signs the lists of this key
-	Days      *int  `json:"days,omitempty"`      // for which a list is valid: 1 to 3650, at first 365
-	Public    *bool `json:"public,omitempty"`    // each node serves the current list without a login
-	Automatic *bool `json:"automatic,omitempty"` // nodes sign a new list after a revocation and at half of its validity, without approval
+	On        *bool `json:"on,omitempty"`        // Keyferry signs the CRLs of this key
+	Days      *int  `json:"days,omitempty"`      // for which a CRL is valid: 1 to 3650, at first 365
+	Public    *bool `json:"public,omitempty"`    // each node serves the current CRL without a login
+	Automatic *bool `json:"automatic,omitempty"` // nodes sign a new CRL after a revocation and at half of its validity, without approval
 }
 
 // applyTo returns the settings after the change. A list that has never had a validity gets the default one.

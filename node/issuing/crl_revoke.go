@@ -60,7 +60,7 @@ type Revoking struct {
 // A Review describes a revocation or an import.
 type Review struct {
 	Parts      []Part    `json:"parts"`
-	NextUpdate time.Time `json:"next_update,omitzero"` // of the list that the action signs; in a preview, if it were signed now
+	NextUpdate time.Time `json:"next_update,omitzero"` // of the CRL that the action signs; in a preview, if it were signed now
 	Remarks
 }
 

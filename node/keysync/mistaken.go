@@ -27,7 +27,7 @@ var wrongFileTypes = []struct{ begin, what string }{
 	{"\x89PNG", "a picture"},
 	{"<!doctype html", "a web page, perhaps a login page that was saved instead of the package"},
 	{"<html", "a web page, perhaps a login page that was saved instead of the package"},
-	{"{", "a text in JSON, such as an exported audit trail"},
+	{"{", "a text in JSON, such as an exported audit log"},
 }
 
 // sniffLen is the number of leading bytes that identify the type of a file.

@@ -38,7 +38,7 @@ type CRLSettings struct {
 	On        bool `json:"on"`                  // Keyferry signs the lists of this key
 	Days      int  `json:"days,omitempty"`      // for which a list is valid
 	Public    bool `json:"public,omitempty"`    // each node serves the current list without a login
-	Automatic bool `json:"automatic,omitempty"` // nodes sign a new list after a revocation, and at half of its validity
+	Automatic bool `json:"automatic,omitempty"` // nodes sign a new CRL after a revocation, and at half of its validity
 }
 
 // A CRL holds all that the next revocation list of a key needs. It is never deleted, because a destroyed key can be restored.

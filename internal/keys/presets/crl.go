@@ -16,7 +16,7 @@ const (
 // A CRLProposal has the settings that suit the revocation lists of a CA. It is shown to people, and is never a default.
 type CRLProposal struct {
 	Days      int    `json:"days"`                // for which a list is valid
-	Automatic bool   `json:"automatic,omitempty"` // nodes renew the list
+	Automatic bool   `json:"automatic,omitempty"` // nodes renew the CRL
 	Reason    string `json:"reason"`              // as text
 }
 

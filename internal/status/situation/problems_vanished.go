@@ -67,7 +67,7 @@ func (v *Situation) oneVanished(p Problem, k fsm.Vanished) Problem {
 var certificateVanished = define(Kind{Code: "certificate_vanished", severity: Warn,
 	Says:   "The certificate of a key in slot {subject} has vanished from all nodes.",
 	plural: "The certificates of {count} keys have vanished from all nodes.",
-	remedy: `Programs may not find the key without it. Import it from a file, create a new one, or run "keyferry keys put-back-certificate" ` +
+	remedy: `Programs may not find the key without it. Import it from a file, create a new one, or run "keyferry keys certificate-history --put-back" ` +
 		`if "keyferry keys certificate-history" lists it. If the key needs none, run "keyferry keys confirm-loss --certificate".`})
 
 // certificateGrace lets a program store the next certificate. Java removes the old one first, also to rename a key.

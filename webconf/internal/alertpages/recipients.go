@@ -67,8 +67,8 @@ func showRecipientForm(c *base.Call, f *base.Form) error {
 	}
 	d.Fields = append(d.Fields, recipientInputs(f.Value("kind"), c.Param("name") != "")...)
 	d.Fields = append(d.Fields,
-		base.Input{Name: "severity", Label: "What to send", Type: "select", Choices: []base.Choice{{Value: "bad", Words: "Problems"},
-			{Value: "warn", Words: "Problems and warnings"}, {Value: "info", Words: "Problems, warnings and notices"}}},
+		base.Input{Name: "severity", Label: "What to send", Type: "select", Choices: []base.Choice{{Value: "bad", Words: "Urgent problems"},
+			{Value: "warn", Words: "Urgent problems and warnings"}, {Value: "info", Words: "Urgent problems, warnings and notes"}}},
 		base.Input{Name: "approvals", Label: "Also send requests that wait for approval", Type: "checkbox"},
 		base.Input{Name: "key_labels", Label: "Messages may contain the labels of keys", Type: "checkbox"})
 	return c.Show(d.Page(f))

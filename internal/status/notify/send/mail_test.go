@@ -176,7 +176,7 @@ func (s *mailServer) testThreads(t *testing.T) {
 	batch := mails[0]
 	end := mails[1]
 	for name, want := range map[string]string{
-		"Subject": "[Keyferry production] Problem: Slot IssuingCA is closed on node2. (and 1 more)", "From": "Schlüssel <keyferry@example.com>",
+		"Subject": "[Keyferry production] Urgent: Slot IssuingCA is closed on node2. (and 1 more)", "From": "Schlüssel <keyferry@example.com>",
 		"To": "PKI <pki@example.com>, ops@example.com", "Auto-Submitted": "auto-generated", "Content-Type": `text/plain; charset="UTF-8"`,
 	} {
 		if batch.Headers[name] != want {
@@ -212,7 +212,7 @@ func (s *mailServer) testNames(t *testing.T) {
 	deliver(t, r, closedSlot)
 	headers := slices.Sorted(maps.Keys(s.take(t, 1)[0].Headers))
 	for _, c := range []struct{ name, subject, body string }{
-		{"a\r\nBcc: b@example.com\r\n\r\n.\r\nQUIT", "a Bcc: b@example.com . QUIT", "Problem: a Bcc: b@example.com . QUIT\n"},
+		{"a\r\nBcc: b@example.com\r\n\r\n.\r\nQUIT", "a Bcc: b@example.com . QUIT", "Urgent: a Bcc: b@example.com . QUIT\n"},
 		{"Schlüssel 鍵 🔑 <b>100%s</b>", "Schlüssel 鍵 🔑 <b>100%s</b>", "Schlüssel 鍵 🔑 <b>100%s</b>"},
 		{"=?utf-8?q?=0Aother?=", "= ?utf-8?q?=0Aother?=", "=?utf-8?q?=0Aother?="},
 		{"a\u202eb\x00c\u2028d\xff", "a b c d\ufffd", "a b c d\ufffd"},

@@ -42,11 +42,11 @@ func state(m notify.Message) string {
 	case !m.Ended.IsZero():
 		return "Ended"
 	case m.Severity == "bad":
-		return "Problem"
+		return "Urgent"
 	case m.Severity == "warn":
 		return "Warning"
 	}
-	return "Notice"
+	return "Note"
 }
 
 func headline(m notify.Message) string { return state(m) + ": " + line(m.Text, maxText) }

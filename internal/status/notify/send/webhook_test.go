@@ -208,7 +208,7 @@ func TestSlack(t *testing.T) {
 		return all.String()
 	}
 
-	if got := shown(saying(marked)); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") ||
+	if got := shown(saying(marked)); !strings.Contains(got, "Urgent: "+marked+"\nActivate it.") ||
 		!strings.Contains(got, closedSlot.URL) || !strings.Contains(got, closedSlot.ID) {
 		t.Errorf("Slack shows %s", got)
 	}
@@ -257,7 +257,7 @@ func TestTeams(t *testing.T) {
 		return all.String()
 	}
 
-	if got := shown(saying(marked), saying("{{DATE(2017-02-14T06:00:00Z)}}")); !strings.Contains(got, "Problem: "+marked+"\nActivate it.") ||
+	if got := shown(saying(marked), saying("{{DATE(2017-02-14T06:00:00Z)}}")); !strings.Contains(got, "Urgent: "+marked+"\nActivate it.") ||
 		!strings.Contains(got, closedSlot.URL) || strings.Contains(got, "{{DATE") {
 		t.Errorf("Teams shows %s", got)
 	}
