@@ -23,7 +23,7 @@ var usualRemedies = map[*Kind]string{
 		"If it gets such a code in another way, list that slot under an application without code delivery.",
 	approvalWaiting: "Approve or reject it under Approvals. This kind occurs only in notifications.",
 	backupFails:     `The alert names the cause. Correct it, and run "keyferry backup test". Also check that the node is running and that its clock is right.`,
-	backupsLocal:    "The severity is `warn` as soon as the cluster has a key.",
+	backupsLocal:    "It is a warning as soon as the cluster has a key.",
 	catchingUp:      "If no other node has the data, [start over](../guides/machines.md#start-over).",
 	certificateInvalid: "Check the clocks first. A node with an active admin token renews its TLS certificate itself. " +
 		"You have to [renew an identity certificate](../guides/identity.md#if-it-has-expired).",
@@ -100,9 +100,11 @@ func TestAlertReference(t *testing.T) {
 		if k.Plain {
 			messages = "the full text"
 		}
-		fmt.Fprintf(&b, "\n### %s\n**%s** %s\n\nSeverity: `%s`. Notifications have %s.\n",
-			k.Code, k.Sentence("_node_", "_subject_"), command.ReplaceAllString(remedy, "`$1`"), k.severity, messages)
+		fmt.Fprintf(&b, "\n### %s\n**%s** %s\n\nSeverity: %s. Notifications have %s.\n",
+			k.Code, k.Sentence("_node_", "_subject_"), command.ReplaceAllString(remedy, "`$1`"), severityNames[k.severity], messages)
 	}
 
 	hsmtest.Passage{Path: "../../../docs/reference/alerts.md", By: "make docs, from internal/status/situation"}.Check(t, b.String(), *update)
 }
+
+var severityNames = map[string]string{Bad: "Urgent", Warn: "Warning", Info: "Note"}
