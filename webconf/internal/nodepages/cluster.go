@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/cluster/keyless"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/console/picture"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
@@ -19,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/clientpages"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -31,6 +33,10 @@ type clusterView struct {
 	Stolen  bool     // a node was declared stolen
 	Slots   bool     // the cluster has some
 	Keyless bool     // it has one node, and no keys that it knows of
+
+	Picture *picture.Picture // nil: the cluster is too large for one
+
+	all []nodeRow // of all pages, by name
 }
 
 // A nodeRow is one node of the cluster.
@@ -83,7 +89,20 @@ func showCluster(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	return c.Show(base.Page{Name: "cluster", Title: "Nodes", Nav: "/cluster", Live: true, Form: f, Data: NewClusterView(c.Look(), r)})
+
+	s := c.Look()
+	p := ClusterPageOf(s, r, func() []picture.Program { return clientpages.PicturedPrograms(s, c.Member.Signing) })
+	p.Form = f
+	return c.Show(p)
+}
+
+// ClusterPageOf returns the list of nodes, below the picture of the cluster if that is small enough. Only then does it call programs.
+func ClusterPageOf(s *situation.Situation, r listing.Request, programs func() []picture.Program) base.Page {
+	v := NewClusterView(s, r)
+	if picture.Fits(len(s.State.Nodes), len(s.SlotLabels())) {
+		v.Picture = new(picture.Draw(pictured(s, v.all, programs())))
+	}
+	return base.Page{Name: "cluster", Title: "Nodes", Nav: "/cluster", Live: true, Data: v}
 }
 
 // NewClusterView returns the data of the list of nodes.
@@ -98,6 +117,7 @@ func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 		row.Health = marks[name]
 		rows = append(rows, row)
 	}
+	v.all = slices.Clone(rows)
 	v.Nodes = listing.New(r, rows, base.ObjectRows, nodeColumns...)
 	for _, hash := range slices.Sorted(maps.Keys(s.State.Invites)) {
 		if i := s.State.Invites[hash]; i.Used == "" && s.Now.Before(i.Expires) {
