@@ -123,6 +123,23 @@ func (c *chromium) quiet(where string) {
 // itself. Without names of rules, all of them count.
 func (c *chromium) accessible(where string, rules ...string) {
 	c.t.Helper()
+	c.axe(where, axeOptions{Only: rules})
+}
+
+// axeOptions are those of axe.run.
+type axeOptions struct {
+	Preload bool               `json:"preload"`
+	Types   []string           `json:"resultTypes"`
+	Only    []string           `json:"runOnly,omitempty"`
+	Rules   map[string]axeRule `json:"rules,omitempty"`
+}
+
+type axeRule struct {
+	Enabled bool `json:"enabled"`
+}
+
+func (c *chromium) axe(where string, o axeOptions) {
+	c.t.Helper()
 	if !evaluate[bool](c, `"axe" in window`) {
 		axe, err := os.ReadFile("../testdata/axe/axe.min.js")
 		if err != nil {
@@ -130,11 +147,8 @@ func (c *chromium) accessible(where string, rules ...string) {
 		}
 		evaluate[chromedp.Void](c, string(axe)+"; undefined")
 	}
-	options, err := json.Marshal(struct {
-		Preload bool     `json:"preload"`
-		Types   []string `json:"resultTypes"`
-		Rules   []string `json:"runOnly,omitempty"`
-	}{Types: []string{"violations"}, Rules: rules})
+	o.Types = []string{"violations"}
+	options, err := json.Marshal(o)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -51,19 +51,6 @@ func conflictPages(v *situation.Situation, text string) (list []base.Page) {
 	return list
 }
 
-// conflictState tells pages apart that are looked at.
-func conflictState(v keypages.ConflictView) string {
-	switch {
-	case v.Settled():
-		return "-settled"
-	case v.Mine == nil:
-		return "-elsewhere"
-	case v.Closed:
-		return "-closed"
-	}
-	return ""
-}
-
 // conflictOf finds a key that a node holds, and the one on node2 with the same label.
 func conflictOf(t testing.TB, a *appliance, label string) (mine, theirs string) {
 	t.Helper()

@@ -20,6 +20,7 @@ type axeRules int
 const (
 	allRules axeRules = iota
 	colorRules
+	structureRules // all but the slowest, on contrast, which each look checks without axe
 	noRules
 )
 
@@ -28,6 +29,8 @@ var (
 	twoLooks = []look{{"light", 1280, allRules}, {"dark", 390, allRules}}
 	// threeLooks change one at a time. Names are the same in all three, and colors in both widths.
 	threeLooks = []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, noRules}}
+	// quickLooks are for a page that axe has seen, or need not see. The last is the one in which tests use pages.
+	quickLooks = []look{{"dark", 390, noRules}, {"light", 1440, noRules}}
 )
 
 // use switches to a look, and waits until the page has it.
@@ -55,20 +58,23 @@ func (c *chromium) settled(condition string) {
 	})()`)
 }
 
-// check fails if the current page, in one of the looks, is too wide or violates its content security policy or an
-// accessibility rule. The page is not loaded again: that and a new start of axe cost more than the checks.
+// check fails if the current page, in one of the looks, is too wide, is not readable, or violates its content security policy or
+// an accessibility rule. The page is not loaded again: that and a new start of axe cost more than the checks.
 func (c *chromium) check(name string, looks ...look) {
 	c.t.Helper()
 	for _, l := range looks {
 		where := fmt.Sprintf("%s-%s-%d", name, l.theme, l.width)
 		c.use(l)
 		c.narrow(where)
+		c.readable(where)
 		c.screenshot(where)
 		switch l.rules {
 		case allRules:
 			c.accessible(where)
 		case colorRules:
 			c.accessible(where, "color-contrast", "link-in-text-block")
+		case structureRules:
+			c.axe(where, axeOptions{Rules: map[string]axeRule{"color-contrast": {Enabled: false}}})
 		}
 		c.quiet(where)
 	}

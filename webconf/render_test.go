@@ -51,6 +51,7 @@ func everyPage(only ...string) []drawnPage {
 		"degraded": pagetest.WithCustody(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 4, 12), 5, "text")), "text"),
 		"shared":   pagetest.WithCustody(pagetest.PlainSituation(3, 2, 3), "text"),
 		"silent":   silentSituation(),
+		"closed":   closedSituation(),
 		"together": together(pagetest.PlainSituation(3, 2, 3)),
 		"hostile":  pagetest.WithHostile(pagetest.WithCustody(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 1, 6), 6, pagetest.Evil)), pagetest.Evil), pagetest.Evil),
 	} {

@@ -140,25 +140,11 @@ func (v visit) sees(in string, texts ...string) {
 	}
 }
 
-// inspect checks a page in one look. For screenshots, it uses all looks.
+// inspect checks a page in both themes and widths. The slow rules of axe apply only in the look that it has.
 func (v visit) inspect(name string) {
 	v.t.Helper()
 	v.accessible(name)
-	v.quiet(name)
-	if os.Getenv("KEYFERRY_SCREENSHOTS") == "" {
-		return
-	}
-
-	for _, look := range []struct {
-		theme string
-		width int64
-	}{{"light", 390}, {"dark", 1440}, {"light", 1440}} {
-		where := fmt.Sprintf("%s-%s-%d", name, look.theme, look.width)
-		v.theme(look.theme)
-		v.do(chromedp.EmulateViewport(look.width, 900))
-		v.narrow(where)
-		v.screenshot(where)
-	}
+	v.check(name, quickLooks...)
 }
 
 func item(name string) string { return `section[aria-labelledby="item-` + name + `"]` }

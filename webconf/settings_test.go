@@ -17,21 +17,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
-// settingsState names what a page shows, for its picture.
-func settingsState(v nodepages.SettingsView) string {
-	name := map[bool]string{true: "-editing"}[v.Editing]
-	if v.Lease != nil {
-		name += map[bool]string{true: "-mine", false: "-theirs"}[v.Lease.Yours]
-	}
-	if v.Lost {
-		name += "-lost"
-	}
-	if name == "" && v.Version > 0 {
-		name = "-full"
-	}
-	return name
-}
-
 // settingsPages are the settings while nobody changes them, the reader does, or somebody else; and after that.
 func settingsPages(v *situation.Situation, text string) (list []base.Page) {
 	actor := fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}
