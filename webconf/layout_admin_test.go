@@ -35,7 +35,7 @@ func adminPages(v *situation.Situation, text string) []base.Page {
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
 	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []base.Page{
-		{Name: "cluster", Title: "Nodes", Nav: "/cluster", Data: nodepages.NewClusterView(v, listing.Request{})},
+		clusterPageOf(v),
 		nodepages.InvitationPage(invitation, nil), nodepages.InvitationPage(waiting, waitsFor(text)),
 		nodepages.PlainRemoval.PageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
 		{Name: "renew", Title: "Renew", Nav: "/identity", Data: nodepages.RenewView{Holders: []string{text}, Key: "AA:BB"}},
