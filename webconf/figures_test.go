@@ -292,12 +292,12 @@ func checkPages(t *testing.T, c randomCluster, f *figures.Cluster, show func(bas
 		t.Errorf("the overview lacks the verdict %q", lines.Verdict.Text)
 	}
 
-	keys := show(keypages.NewCoveragePage(v, keypages.KeyRequest{}))
+	keys := show(keypages.NewKeysPage(v, keypages.KeyRequest{ByNode: true}))
 	if v.Summary.Everywhere < v.Summary.Keys && !strings.Contains(keys, lines.Keys.Text) {
 		t.Errorf("the list of keys lacks %q", lines.Keys.Text)
 	}
 
-	list := show(base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, listing.Request{})})
+	list := show(base.Page{Name: "slots", Nav: "/slots", Data: slotpages.NewSlotsView(v, "", listing.Request{})})
 	for _, s := range f.Slots {
 		if !strings.Contains(list, s.KeyNote().Word) {
 			t.Errorf("the list of slots lacks %q", s.KeyNote().Word)
