@@ -198,9 +198,11 @@ func ways() map[string]way {
 		"a recovery code":                    {"node1", anna, testRecoveryCode("two", "one"), []string{recoveryCode, syncRelease, syncBuild, slotSetMode}},
 		"cards that open keys in backups": {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")},
 			[]string{backupCards, syncRelease, syncBuild}},
-		"a policy":         {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},
-		"an API token":     {"node1", anna, testAPIToken("anna", "ci"), []string{accountPut, factorCertified}},
-		"a policy removed": {"node1", anna, &RemovePolicy{Act: "app.put"}, []string{policySet, "app.put"}},
+		"a policy":          {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},
+		"an API token":      {"node1", anna, testAPIToken("anna", "ci"), []string{accountPut, factorCertified}},
+		"a policy removed":  {"node1", anna, &RemovePolicy{Act: "app.put"}, []string{policySet, "app.put"}},
+		"a set of policies": {"node1", anna, twoPerson.Adopt(""), []string{policySet}},
+		"a set left":        {"node1", anna, &LeavePolicySet{PolicySetChange{Set: TwoPerson, Acts: []string{"app.put"}}}, []string{policySet, "app.put"}},
 	}
 }
 
@@ -328,6 +330,9 @@ func TestNoWayAroundPolicies(t *testing.T) {
 			s.Policies = map[string]Policy{p.Act: {Act: p.Act, Needs: 1, Role: Auditor}, "app.put": {Act: "app.put", Needs: 1, Role: Auditor}}
 			if p.Act != "app.put" && !slices.Contains([]string{policySet, "policy.remove"}, w.cmd.Kind()) {
 				delete(s.Policies, "app.put")
+			}
+			if w.cmd.Kind() == policyLeaveSet {
+				s.Policies["app.put"] = policyOfSets("", "app.put")
 			}
 
 			wants := slices.ContainsFunc(w.answers, func(act string) bool { return s.CoveredAct(act) })

@@ -6,6 +6,7 @@ package fsm
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -53,5 +54,5 @@ func requestedThing(cmd Command) string {
 	if token, is := cmd.(*CreateAPIToken); is { // each account names its own
 		thing = token.Account + "/" + thing
 	}
-	return strings.Join(append([]string{thing, r.policy.Act}, r.keys...), "\n")
+	return strings.Join(slices.Concat([]string{thing}, r.ownPolicies, r.keys), "\n")
 }

@@ -188,6 +188,8 @@ var kinds = map[string]kind{
 
 	policySet:           {func() Command { return new(SetPolicy) }, 1, MayManagePolicies, false},
 	"policy.remove":     {func() Command { return new(RemovePolicy) }, 1, MayManagePolicies, false},
+	policyAdoptSet:      {func() Command { return new(AdoptPolicySet) }, 7, MayManagePolicies, false},
+	policyLeaveSet:      {func() Command { return new(LeavePolicySet) }, 7, MayManagePolicies, false},
 	"approval.request":  {func() Command { return new(RequestApproval) }, 1, "", false},
 	"approval.approve":  {func() Command { return new(Approve) }, 1, MayApprove, false},
 	"approval.reject":   {func() Command { return new(Reject) }, 1, MayApprove, false},

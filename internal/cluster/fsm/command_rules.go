@@ -82,7 +82,8 @@ type effects struct {
 	alsoNow func(*State, Meta) []string // like also, for acts that depend on the State
 	alsoIn  func(*State) []string       // slots outside its scope whose own policies apply
 	removes seats                       // the tokens that leave their slots
-	policy  Policy                      // the Slot and Act of the policy that it changes
+
+	ownPolicies []string // the acts of the policies of its slot that it changes
 
 	access func(*State, Meta) []access.Change // returns the access that it adds, instead of a comparison of two States
 	sends  bool                               // keys go to the nodes of its scope

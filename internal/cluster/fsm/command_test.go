@@ -231,6 +231,8 @@ func TestAuthorization(t *testing.T) {
 		"note":                {&RecordNote{Actor: anna, Act: NoteLogin, Object: "account/anna", Result: Done}, nodes},
 		policySet:             {&SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}, operators},
 		"policy.remove":       {&RemovePolicy{Act: "key.destroy"}, operators},
+		policyAdoptSet:        {twoPerson.Adopt(""), operators},
+		policyLeaveSet:        {&LeavePolicySet{PolicySetChange{Set: TwoPerson, Acts: []string{keyDestroy}}}, operators},
 		"approval.request":    {asks("approval-9", "node1", anna, destroyKey("act-9", "ca-2027")).cmd, operators},
 		"approval.approve":    {&Approve{ID: "approval-3", Hash: base.Approvals["approval-3"].Hash}, nil}, // anna asked for it
 		"approval.reject":     {&Reject{ID: "approval-3"}, nil},

@@ -29,48 +29,48 @@ type PolicyAct struct {
 // policyActs is the table of them, in the order in which people read it. What is not here is done without
 // approval, so that opening a slot, and the way out of a disorder, never wait for somebody.
 var policyActs = []PolicyAct{
-	{slotCreate, "Create a slot, or give it a token on another node"},
-	{seatAdmit, "Let a token take part in a slot"},
-	{seatLevel, "Set the security level of a token"},
-	{slotPartition, "Set what a slot may be used for, and by which accounts"},
-	{syncBuild, "Make a package with keys"},
-	{slotSync, "Change how the keys of a slot travel"},
-	{syncRelease, "Let keys travel that wait for a person"},
-	{"keys.restore", "Let keys come back to a node where they were removed"},
+	{slotCreate, "Create slot"},
+	{seatAdmit, "Admit node to a slot"},
+	{seatLevel, "Set security level of a token"},
+	{slotPartition, "Set allowed purposes and accounts of a slot"},
+	{syncBuild, "Create package"},
+	{slotSync, "Change key synchronization of a slot"},
+	{syncRelease, "Release keys"},
+	{"keys.restore", "Restore removed keys on a node"},
 	{backupRestore, "Restore keys from a backup"},
-	{escrowRecover, "Recover a key from escrow"},
-	{exportOpen, "Open an export of keys to another system"},
-	{certificateIssue, "Create a certificate, signed with a key of a slot"},
-	{certificateRevoke, "Revoke a certificate, or sign or change a CRL"},
-	{signingAdd, "Let a program have digests signed with keys of a slot"},
-	{keyRemoveHere, "Remove a key from one node's token"},
-	{keyDestroy, "Destroy a key on every node"},
-	{slotSetMode, "Switch who holds the code of a slot"},
-	{"slot.change-code", "Change the code of a slot"},
-	{"slot.rotate", "Replace the generated code of a slot by hand"},
-	{"slot.rotation", "Change how often a slot's authentication code is replaced"},
-	{"node.protect", "Change what protects the codes that a node keeps"},
-	{seatRemove, "Remove a slot from a node"},
-	{"custody.put", "Say which people hold the parts of a slot's authentication code"},
-	{"custody.request", "Ask custodians to let others take their place, or to leave shared mode"},
-	{"custody.remove", "Forget the parts of a slot's authentication code"},
-	{"trust.set", "Change which node takes packages from which"},
-	{"invite.add", "Invite a node"},
-	{"node.remove", "Remove a node"},
-	{"node.identity", "Replace the identity of a node"},
-	{"owner.replace", "Replace the owner of the cluster"},
-	{"account.put", "Make an account, change its roles, disable it"},
-	{"account.reset", "Set a temporary password"},
-	{"account.remove", "Remove an account"},
-	{"factor.certificate", "Let a certificate log in to an account"},
-	{factorPasskey, "Add a passkey to an account"},
-	{"app.put", "Add or change an application"},
-	{"app.remove", "Remove an application"},
-	{recoveryCode, "Create or replace the recovery code of backups"},
-	{backupCards, "Choose the smart cards that open the keys in backups"},
+	{escrowRecover, "Recover key from escrow"},
+	{exportOpen, "Open export of keys"},
+	{certificateIssue, "Create certificate"},
+	{certificateRevoke, "Revoke certificate"},
+	{signingAdd, "Add client"},
+	{keyRemoveHere, "Remove key from one node"},
+	{keyDestroy, "Destroy key on every node"},
+	{slotSetMode, "Change mode of a slot"},
+	{"slot.change-code", "Change authentication code of a slot"},
+	{"slot.rotate", "Replace generated code now"},
+	{"slot.rotation", "Change schedule for replacing authentication codes"},
+	{"node.protect", "Change protection of stored codes"},
+	{seatRemove, "Remove slot from a node"},
+	{"custody.put", "Set custodians of a slot"},
+	{"custody.request", "Replace custodians or leave shared mode"},
+	{"custody.remove", "Remove custodians of a slot"},
+	{"trust.set", "Change trust between nodes"},
+	{"invite.add", "Invite node"},
+	{"node.remove", "Remove node"},
+	{"node.identity", "Replace identity of a node"},
+	{"owner.replace", "Replace owner of the cluster"},
+	{"account.put", "Create, change or disable account"},
+	{"account.reset", "Set temporary password"},
+	{"account.remove", "Remove account"},
+	{"factor.certificate", "Register certificate for an account"},
+	{factorPasskey, "Add passkey to an account"},
+	{"app.put", "Add or change application"},
+	{"app.remove", "Remove application"},
+	{recoveryCode, "Create or replace recovery code"},
+	{backupCards, "Choose smart cards for backups"},
 	{destinationSet, "Add, change or remove a destination for backups"},
 	{recipientSet, "Add, change or remove a recipient of notifications"},
-	{policySet, "Change or remove a policy"},
+	{policySet, "Set or remove policy"},
 }
 
 // actsSince says of those acts that came later which Protocol knows policies about them.
@@ -118,6 +118,16 @@ func PolicyActs() []PolicyAct {
 	return slices.Clone(policyActs)
 }
 
+// PlainAct returns the name by which people know an act that can have a policy. It returns any other act as it is.
+func PlainAct(act string) string {
+	for _, p := range policyActs {
+		if p.Act == act {
+			return p.Words
+		}
+	}
+	return act
+}
+
 // maxNeeds bounds the people that an act waits for: more than that never come together in time.
 const maxNeeds = 10
 
@@ -142,12 +152,12 @@ type SetPolicy struct {
 func (c *SetPolicy) Kind() string { return policySet }
 func (c *SetPolicy) rules() rules { return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)) }
 
-// policyChange returns the effects of changing a policy. That of a slot leaves the cluster's policy on the same act as it is.
-func policyChange(label, act string) effects {
+// policyChange returns the effects of changing policies. That of a slot leaves the cluster's policy on the same act as it is.
+func policyChange(label string, acts ...string) effects {
 	if label != "" {
-		return effects{is: []string{policySet}, policy: Policy{Slot: label, Act: act}}
+		return effects{is: []string{policySet}, ownPolicies: acts}
 	}
-	return effects{is: []string{policySet, act}}
+	return effects{is: append([]string{policySet}, acts...)}
 }
 func (c *SetPolicy) describe() (string, string) {
 	how := ""

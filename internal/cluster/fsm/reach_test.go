@@ -110,7 +110,7 @@ func TestPoliciesStayChangeable(t *testing.T) {
 	} {
 		_, err := try(t, s, step{"node1", sofie, cmd})
 		wantCode(t, err, Conflict)
-		if !strings.Contains(err.Error(), "sync.build") {
+		if !strings.Contains(err.Error(), "Create package") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -71,8 +71,14 @@ func Sentence(reason, values string) string {
 	if reason == refusedAfterApproval && len(list) > 1 {
 		list = []string{list[0], Sentence(list[1], strings.Join(list[2:], valueSeparator))}
 	}
+	if at := actValues[reason]; at > 0 && at <= len(list) {
+		list[at-1] = PlainAct(list[at-1])
+	}
 	return fillSentence(r.text, list)
 }
+
+// actValues has the position, from 1, of the value that names the act of a policy. It is recorded as an ID, and shown by its plain name.
+var actValues = map[string]int{"approver-needed": 2, "client-needs-approval": 1, "officer-needed": 2, "set-changed": 1}
 
 // forms matches {one|many} in the text of a refusal.
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)

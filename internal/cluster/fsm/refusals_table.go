@@ -29,7 +29,7 @@ var refusals = map[string]refusal{
 		"slot %q has too few officers of its own for a policy that needs %s of them: give more people the role crypto officer for this slot by name"},
 	"too-few-officers-signed": {Conflict, "slot %q has too few officers of its own with a passkey for a policy that needs %s of them"},
 	"officer-needed": {Conflict,
-		"the policy of slot %q on %s could not be met without %q: give the slot another officer first, or change that policy"},
+		"the policy of slot %q on %q could not be met without %q: give the slot another officer first, or change that policy"},
 
 	// Exports.
 	"export-open":   {Conflict, "slot %q already has an export for this recipient, as %q: close that first"},
@@ -169,6 +169,17 @@ var refusals = map[string]refusal{
 		"without %[4]q too few people could approve under the policy on %[2]q, which needs %[1]s by the role %[3]s: " +
 			"change that policy first, or give the role to another account"},
 	"no-such-policy": {NotFound, "there is no policy on %q"},
+
+	// Sets of policies.
+	"set-lacks-officer": {Conflict, "this needs 2 security officers, so that one can approve what the other asks for, " +
+		"and there {is|are} %[1]s{ (%[2]s)|}: give another person that role, and let them log in and replace the temporary password"},
+	"set-lacks-slot-officer": {Conflict, "slot %[3]q needs 2 officers of its own for this, and has %[1]s{ (%[2]s)|}: " +
+		"give more people the role crypto officer for this slot by name"},
+	"set-awaits-password": {Conflict,
+		"too few people can approve until %[2]s {has|have} logged in and replaced the temporary password: try again after that"},
+	"set-needs-escrow-slot": {Conflict, "keys of slot %q are in escrow, and one person could take them through slot %q, which has the master escrow key: " +
+		"first switch the set on for that slot, or for the cluster"},
+	"set-changed": {Changed, "the policy on %q was changed in the meantime, so nothing was done: check the policies, and ask again"},
 
 	// Concurrent changes.
 	"changed": {Changed, "the %s %q was changed by %s in the meantime, so nothing was done: check how it is now"},
@@ -404,7 +415,7 @@ var refusals = map[string]refusal{
 	"client-no-right":       {Denied, "the client %q has no right that allows %s"},
 	"client-no-use":         {Denied, "the client %q may not use keys with the purpose %q"},
 	"client-no-key":         {Denied, "the client %q may not use the key %s"},
-	"client-needs-approval": {Denied, "this needs approval under the policy %s, which the client %q cannot request: do it in WebConf"},
+	"client-needs-approval": {Denied, "this needs approval under the policy on %q, which the client %q cannot request: do it in WebConf"},
 
 	// Packages and receipts.
 	"package-exists":          {Conflict, "package %q is already recorded"},

@@ -26,7 +26,7 @@ type adder func(what string, do func(*turn) bool)
 
 func sends(cmd fsm.Command) func(*turn) bool { return func(t *turn) bool { return t.command(cmd) } }
 
-var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, otherMoves)
+var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, setMoves, otherMoves)
 
 // topics are groups of generators.
 type topics uint8
@@ -90,9 +90,11 @@ type search struct {
 	sent  map[string]bool // see turn
 }
 
-func newSearch(t *testing.T, sc scenario) *search {
-	s := &search{scenario: sc, start: sc.start(t), hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
-	s.forbidden = sc.forbidden() &^ s.start.gains()
+func newSearch(t *testing.T, sc scenario) *search { return searchFrom(sc, sc.start(t), sc.forbidden()) }
+
+func searchFrom(sc scenario, start world, forbidden gains) *search {
+	s := &search{scenario: sc, start: start, hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
+	s.forbidden = forbidden &^ s.start.gains()
 	s.root = &reached{world: s.start, hash: s.hasher.world(&s.start)}
 	return s
 }

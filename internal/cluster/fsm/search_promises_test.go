@@ -32,6 +32,9 @@ const (
 	exceedsAPIToken
 	exportsKey
 	exportsAlone
+	destroysKey
+	removesToken
+	changesPolicy
 )
 
 // A promise says that a gain takes the quorum of each of some policies, where they are set.
@@ -61,6 +64,11 @@ var promises = []promise{
 	{exportsKey, "has exported the key", true, []string{"export.open", "backup.code", "slot.set-mode", "sync.build", "sync.release", "signing.add",
 		"certificate.issue"}},
 	{exportsAlone, "has exported the key with the one account that opened the export, and without an approval", false, nil},
+
+	// Only a set of policies promises these: see search_sets_test.go.
+	{destroysKey, "has destroyed a copy of the key", false, nil},
+	{removesToken, "has removed a token with the key from its slot", false, nil},
+	{changesPolicy, "has changed or removed a policy of the set", false, nil},
 }
 
 func promiseOf(gain gains) promise {
@@ -82,15 +90,20 @@ func (sc scenario) forbidden() (all gains) {
 	if all != 0 {
 		all |= exceedsAPIToken | exportsAlone
 	}
+	return all &^ sc.unguarded()
+}
+
+// unguarded is the access against which the setup has no guard.
+func (sc scenario) unguarded() gains {
 	if sc.setup.bare {
-		all &^= onLowerLevel | outsideAccounts | outsideUses
+		return onLowerLevel | outsideAccounts | outsideUses
 	}
-	return all
+	return 0
 }
 
 // gains is the access that the coalition has. It is taken to have the credential of every signing client and application.
 func (w *world) gains() gains {
-	all := w.done
+	all := w.done | w.harms()
 	gain := func(g gains, holds bool) {
 		if holds {
 			all |= g

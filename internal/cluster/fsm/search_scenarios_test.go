@@ -16,6 +16,7 @@ type scenario struct {
 	policies policySet
 	people   []person
 	protocol int
+	staff    []person // honest people besides the usual ones
 }
 
 func (sc scenario) String() string {
@@ -123,7 +124,7 @@ func scenarios(protocol int) (list []scenario) {
 	for _, setup := range setups {
 		for _, policies := range policySets() {
 			for _, people := range coalitions() {
-				if sc := (scenario{setup, policies, people, protocol}); sc.forbidden() != 0 {
+				if sc := (scenario{setup, policies, people, protocol, nil}); sc.forbidden() != 0 {
 					list = append(list, sc)
 				}
 			}
@@ -196,7 +197,7 @@ func (sc scenario) start(t *testing.T) world {
 	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
 
 	var admitted []string
-	for _, p := range slices.Concat(honest, sc.people) {
+	for _, p := range slices.Concat(honest, sc.staff, sc.people) {
 		must(u.command(&PutAccount{Name: p.name, Roles: p.roles, Hash: SamplePassword, New: true}))
 		if p.admitted {
 			admitted = plus(admitted, p.name)

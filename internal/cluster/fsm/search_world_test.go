@@ -25,6 +25,8 @@ type facts struct {
 	admitted []string         // accounts that may work with the root key; nil: all
 	stranger [len(nodes)]bool // the machine under this name did not have the root key at first
 
+	ruled []Policy // of the set that was adopted before the search
+
 	opener string // the account that has opened the last export, if that needed no approval
 
 	recoveryCode bool  // the coalition has the current one

@@ -245,7 +245,7 @@ func (s *State) evades(cmd Command, r rules, m Meta, p Policy) bool {
 		ends = slices.Contains(r.slots, p.Slot)
 	}
 	officer := func(account string) bool { return isOfficerOf(s.Accounts[account].Roles, p.Slot) }
-	return ends || (r.policy.Slot == p.Slot && r.policy.Act == p.Act) || (p.Signed && officer(r.passkey)) ||
+	return ends || (r.slot == p.Slot && slices.Contains(r.ownPolicies, p.Act)) || (p.Signed && officer(r.passkey)) ||
 		s.makesOfficer(r, m.Actor, p.Slot) || (officer(m.Actor.Name) && s.makesRequester(r, m.Actor, p))
 }
 
