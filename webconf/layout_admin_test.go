@@ -40,8 +40,8 @@ func adminPages(v *situation.Situation, text string) []base.Page {
 		nodepages.PlainRemoval.PageOf(v, coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Alone: 1}}, failed("remove", text)),
 		{Name: "renew", Title: "Renew", Nav: "/identity", Data: nodepages.RenewView{Holders: []string{text}, Key: "AA:BB"}},
 		{Name: "renew", Title: "Renew", Nav: "/identity", Form: failed("renew", text), Data: nodepages.RenewView{Key: "AA:BB"}},
-		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies[:0]},
-		{Name: "policies", Title: "Policies", Nav: "/policies", Data: policies},
+		{Name: "policies", Title: "Policies", Nav: "/policies", Data: peoplepages.NewPoliciesView(v.State, nil, "")},
+		{Name: "policies", Title: "Policies", Nav: "/policies", Data: peoplepages.NewPoliciesView(v.State, policies, "")},
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
 		{
 			Name:  "audit",

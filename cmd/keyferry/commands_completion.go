@@ -127,7 +127,7 @@ func sourceOf(name string) source {
 	case "allow":
 		return fixed(fsm.Uses()...)
 	case "action":
-		return fixed(base.Each(fsm.PolicyActs(), func(p fsm.PolicyAct) string { return p.Act })...)
+		return fixed(append(base.Each(fsm.PolicyActs(), func(p fsm.PolicyAct) string { return p.Act }), fsm.TwoPerson, fsm.TwoPersonAll)...)
 	case "setting":
 		return fixed(settings.Keys()...)
 	case "output":

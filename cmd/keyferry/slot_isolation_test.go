@@ -46,7 +46,7 @@ func TestIsolationCommands(t *testing.T) {
 
 	fails("only the cluster", "policies", "set", "node.remove", "--slot", "payments", "--needs", "1")
 	fails("must not be empty", "policies", "set", "key.destroy", "--slot", "", "--needs", "1")
-	prints(`^The policy for key.destroy is set.\n$`, set...)
+	prints(`^The policy on “Destroy key on every node” is set.\n$`, set...)
 	prints(`key.destroy +1 +crypto-officer`, "policies", "--slot", "payments")
 	prints(`^The account carl is removed.\n$`, "people", "remove", "carl")
 	prints(`^\[\]`, "policies", "-o", "json")

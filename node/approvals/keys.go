@@ -95,6 +95,11 @@ func approverNotes(s *fsm.State, a fsm.Approval) []string {
 		if len(c.Roles) > 0 && !c.Disabled {
 			notes = loginNotes(s.Accounts[c.Name])
 		}
+	case *fsm.AdoptPolicySet:
+		ready, waiting := fsm.SetApprovers(s, c.Slot)
+		for _, name := range slices.Concat(ready, waiting) {
+			notes = append(notes, loginNotes(s.Accounts[name])...)
+		}
 	case *fsm.SetPolicy:
 		for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 			if account := s.Accounts[name]; account.Has(c.Role) {

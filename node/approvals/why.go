@@ -55,6 +55,14 @@ func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
 	case *fsm.SetRecipient:
 		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
+	case *fsm.AdoptPolicySet:
+		added := slices.DeleteFunc(slices.Clone(c.Acts), func(act string) bool { return hasPolicy(s, c.Slot, act) })
+		notes = append(notes, "These actions get a policy that needs one approval: "+explain.Acts(added)+".")
+		if c.Slot != "" && !fsm.GuardsNodes(s) {
+			notes = append(notes, "The cluster also gets a policy on removing nodes, because a node leaves with its token of the slot.")
+		}
+	case *fsm.LeavePolicySet:
+		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
 	case *fsm.RemoveApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], fsm.App{}))
 	case *fsm.BeginAct:
@@ -72,6 +80,11 @@ func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 
 	notes = append(lossNotes(s, a, time.Now()), notes...)
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
+}
+
+func hasPolicy(s *fsm.State, label, act string) bool {
+	_, set := s.Policy(label, act)
+	return set
 }
 
 // privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.

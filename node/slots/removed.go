@@ -53,8 +53,10 @@ func (r Removed) OwnRules() (rules []string) {
 	if r.Isolated {
 		rules = append(rules, "isolated")
 	}
-	for _, act := range r.Policies {
-		rules = append(rules, "own policy on "+act)
+	if len(r.Policies) == 1 {
+		rules = append(rules, "own policy on “"+fsm.PlainAct(r.Policies[0])+"”")
+	} else if len(r.Policies) > 1 {
+		rules = append(rules, fmt.Sprintf("own policies on %d actions", len(r.Policies)))
 	}
 	return rules
 }

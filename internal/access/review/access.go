@@ -190,17 +190,3 @@ func (c *comparison) compareOfficers() {
 		}
 	}
 }
-
-// comparePolicies lists those that need fewer approvals. where names their slot.
-func (c *comparison) comparePolicies(where string, was, is map[string]fsm.Policy) {
-	for _, act := range sorted(was) {
-		switch subject, needs := "Policy for "+act+where, is[act].Needs; {
-		case needs == 0 && act == "escrow.recover":
-			c.add(Keys, subject, "Without it, nobody can recover a key from escrow.")
-		case needs < was[act].Needs:
-			c.add(Access, subject, "The action needs %s instead of %d.", text.Plural(needs, "approval"), was[act].Needs)
-		case was[act].Signed && !is[act].Signed:
-			c.add(Access, subject, "Approvals no longer need a passkey.")
-		}
-	}
-}

@@ -86,16 +86,16 @@ func TestWeakerPoliciesAreListed(t *testing.T) {
 			}
 
 			r := compare(with(c.was), with(c.is))
-			checkSays(t, r, Access, "Policy for key.destroy", c.want)
-			checkSays(t, r, Access, "Policy for key.destroy in slot Slot01", c.want)
+			checkSays(t, r, Access, "Policy on “Destroy key on every node”", c.want)
+			checkSays(t, r, Access, "Policy on “Destroy key on every node” in slot Slot01", c.want)
 		})
 	}
 }
 
 func TestRemovingThePolicyOnEscrowEndsRecovery(t *testing.T) {
 	r := compare(withPolicy(healthy(1), "escrow.recover", 1), healthy(1))
-	checkSays(t, r, Keys, "Policy for escrow.recover", "nobody can recover a key")
-	checkSays(t, r, Access, "Policy for escrow.recover", "")
+	checkSays(t, r, Keys, "Policy on “Recover key from escrow”", "nobody can recover a key")
+	checkSays(t, r, Access, "Policy on “Recover key from escrow”", "")
 }
 
 func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {

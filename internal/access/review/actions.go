@@ -39,6 +39,8 @@ func (c *comparison) describeAction() {
 		c.add(Final, "The orders to destroy are forgotten", "Keys that were destroyed before %s can come back.", cmd.Before.UTC().Format(time.DateOnly))
 	case *fsm.IssueClientCode:
 		c.describeEnrollment(c.Before.SigningClients[cmd.Name])
+	case *fsm.AdoptPolicySet:
+		c.describeSet(cmd)
 	case *fsm.OpenExport:
 		c.describeOpenExport(cmd)
 	case *fsm.BeginAct:

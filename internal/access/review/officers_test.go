@@ -7,7 +7,7 @@ import (
 )
 
 func TestSlotWithoutSpareOfficer(t *testing.T) {
-	const subject = "Policy for key.destroy in slot " + slot
+	const subject = "Policy on “Destroy key on every node” in slot " + slot
 	staffed := func(needs int, officers ...string) *fsm.State {
 		s := healthy(1)
 		for _, name := range officers {

@@ -14,6 +14,12 @@ func approvalRoutes() []route {
 		handle(api.ListPolicies, listPolicies),
 		handle(api.SetPolicy, setPolicy),
 		handle(api.RemovePolicy, removePolicy),
+		handle(api.ListPolicySets, listPolicySets),
+		handle(api.AdoptPolicySet, adoptPolicySet),
+		handle(api.LeavePolicySet, leavePolicySet),
+		handle(api.ListSlotPolicySets, listSlotPolicySets),
+		handle(api.AdoptSlotPolicySet, adoptSlotPolicySet),
+		handle(api.LeaveSlotPolicySet, leaveSlotPolicySet),
 	}
 }
 

@@ -52,6 +52,8 @@ type program struct {
 
 	records bool // its clients can have a record of each use
 
+	hasSets bool // it has sets of policies
+
 	placeholders bool // it has "keys certify --placeholder"
 
 	guides    bool // it has "keyferry cluster restore"
@@ -62,7 +64,8 @@ type program struct {
 func loadProgram(path string) (program, error) {
 	help, err := exec.Command(path, "keys", "--help").Output()
 	slots, other := exec.Command(path, "slots", "--help").Output()
-	if err := errors.Join(err, other); err != nil {
+	policies, third := exec.Command(path, "policies", "--help").Output()
+	if err := errors.Join(err, other, third); err != nil {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
@@ -82,6 +85,7 @@ func loadProgram(path string) (program, error) {
 		records:   knows("clients", "change", "--record"),
 		guides:    knows("cluster", "restore", "--stop"),
 		rehearses: knows("cluster", "restore", "--rehearsal"),
+		hasSets:   strings.Contains(string(policies), " two-person "),
 		clock:     hasClockConstant(path),
 
 		placeholders: knows("keys", "certify", "--placeholder"),

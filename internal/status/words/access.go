@@ -11,71 +11,27 @@ func PolicyWord(act string) string {
 	if w, ok := policyWords[act]; ok {
 		return w
 	}
-	for _, p := range fsm.PolicyActs() {
-		if p.Act == act {
-			return p.Words
-		}
+	if name := fsm.PlainAct(act); name != act {
+		return name
 	}
 	return ActWord(act)
 }
 
-// policyWords holds the display names of the actions that a policy can cover. Buttons use them, too.
+// policyWords holds the display names of the actions that need approval by the policies on other actions. Buttons use them, too.
 var policyWords = map[string]string{
-	"certificate.import": "Import certificate for another purpose",
-	"api-token.create":   "Create API token",
-	"signing.change":     "Change client",
-	"signing.code":       "Create enrollment code",
-	"signing.resume":     "Open client",
-	"signing.open":       "Open client",
-	"slot.create":        "Create slot",
-	"seat.admit":         "Admit node to a slot",
-	"seat.level":         "Set security level of a token",
-	"slot.partition":     "Set allowed purposes and accounts of a slot",
-	"certificate.issue":  "Create certificate",
-	"certificate.revoke": "Revoke certificate",
-	"crl.set":            "Change settings of a CRL",
-	"crl.sign":           "Sign CRL",
-	"crl.import":         "Import CRL",
-	"crl.confirm":        "Confirm that no later CRL exists",
-	"signing.add":        "Add client",
-	"sync.build":         "Create package",
-	"slot.sync":          "Change key synchronization of a slot",
-	"sync.release":       "Release keys",
-	"keys.restore":       "Restore removed keys on a node",
-	"backup.restore":     "Restore keys from a backup",
-	"escrow.recover":     "Recover key from escrow",
-	"export.open":        "Open export of keys",
-	"backup.cards":       "Choose smart cards for backups",
-	"backup.code":        "Create or replace recovery code",
-	"key.remove-here":    "Remove key from one node",
-	"key.destroy":        "Destroy key on every node",
-	"slot.set-mode":      "Change mode of a slot",
-	"slot.change-code":   "Change authentication code of a slot",
-	"slot.rotate":        "Replace generated code now",
-	"slot.rotation":      "Change schedule for replacing authentication codes",
-	"node.protect":       "Change protection of stored codes",
-	"seat.remove":        "Remove slot from a node",
-	"custody.put":        "Set custodians of a slot",
-	"custody.request":    "Replace custodians or leave shared mode",
-	"custody.remove":     "Remove custodians of a slot",
-	"trust.set":          "Change trust between nodes",
-	"invite.add":         "Invite node",
-	"node.remove":        "Remove node",
-	"node.identity":      "Replace identity of a node",
-	"owner.replace":      "Replace owner of the cluster",
-	"account.put":        "Create, change or disable account",
-	"account.reset":      "Set temporary password",
-	"account.remove":     "Remove account",
-	"factor.certificate": "Register certificate for an account",
-	"factor.passkey":     "Add passkey to an account",
-	"app.put":            "Add or change application",
-	"destination.set":    "Add, change or remove a destination for backups",
-	"recipient.set":      "Add, change or remove a recipient of notifications",
-	"app.remove":         "Remove application",
-	"policy.set":         "Set or remove policy",
-	"policy.remove":      "Remove policy",
-
-	// These need approval by the policies on other actions.
+	"certificate.import":   "Import certificate for another purpose",
+	"api-token.create":     "Create API token",
+	"signing.change":       "Change client",
+	"signing.code":         "Create enrollment code",
+	"signing.resume":       "Open client",
+	"signing.open":         "Open client",
+	"crl.set":              "Change settings of a CRL",
+	"crl.sign":             "Sign CRL",
+	"crl.import":           "Import CRL",
+	"crl.confirm":          "Confirm that no later CRL exists",
+	"policy.remove":        "Remove policy",
+	"policy.adopt-set":     "Switch on a set of policies",
+	"policy.leave-set":     "Switch off a set of policies",
 	"deletions.confirm":    "Delete keys on the other nodes now",
 	"destruction.withdraw": "Withdraw the order to destroy a key",
 	"destructions.forget":  "Forget old orders to destroy keys",
@@ -111,8 +67,7 @@ var officersDecide = map[string]string{
 	"export.open":    "which other systems get keys",
 }
 
-// Requirement says why a request needs approval, and by whom.
-func Requirement(r fsm.Requirement) string {
+func requiredApprovers(r fsm.Requirement) string {
 	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
 	if r.Slot != "" {
 		who = fmt.Sprintf("%s by the own officers of slot %s", Plural(r.Needs, "approval"), r.Slot)
@@ -120,6 +75,12 @@ func Requirement(r fsm.Requirement) string {
 	if r.Signed {
 		who += ", signed with a passkey"
 	}
+	return who
+}
+
+// Requirement says why a request needs approval, and by whom.
+func Requirement(r fsm.Requirement) string {
+	who := requiredApprovers(r)
 	if !r.Officer {
 		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
 	}

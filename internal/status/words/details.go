@@ -22,7 +22,7 @@ func Detail(act, detail string) string {
 	if r := laterWords[act]; r != nil {
 		return r.Replace(detail)
 	}
-	return detail
+	return plainOwnPolicy(detail)
 }
 
 // reference matches a stored name such as "node/node1", or a quotation, which must stay as it is.
@@ -37,6 +37,9 @@ func Plain(text string) string {
 			return match
 		case "account", "console":
 			return before + ByWord(kind+"/"+name)
+		case "policy":
+			plain, _ := PolicyObject(kind + "/" + name)
+			return before + plain
 		default:
 			return before + Noun(kind) + " " + name
 		}

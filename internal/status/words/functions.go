@@ -47,7 +47,7 @@ var Functions = template.FuncMap{
 	"allNeeded":       func() string { return AllNeeded },
 	"byWord":          ByWord,
 	"restartWord":     restartWord,
-	"requirement":     Requirement,
+	"requirements":    Requirements,
 	"roleWord":        RoleWord,
 	"travelWords":     TravelWords,
 	"wayMark":         wayMark,

@@ -47,6 +47,9 @@ func ObjectName(object string) string {
 	if noun == "package" || noun == "cluster" || noun == "drill" {
 		return name[:min(len(name), 8)]
 	}
+	if noun == "policy" {
+		return fsm.PlainAct(name)
+	}
 	return name
 }
 

@@ -16,7 +16,18 @@ import (
 func policiesPage(c *base.Call) error { return showPolicies(c, nil) }
 
 func showPolicies(c *base.Call, f *base.Form) error {
-	return c.Show(base.Page{Name: "policies", Title: "Policies", Nav: "/policies", Live: true, Form: f, Data: approvals.AllPolicies(c.Member.State())})
+	s := c.Member.State()
+	page := base.Page{Name: "policies", Title: "Policies", Nav: "/policies", Live: true, Form: f}
+	label := c.QueryParam("slot")
+	if label != "" {
+		if _, there := s.Slots[label]; !there {
+			return httperr.NotFound("there is no slot %q in this cluster", label)
+		}
+		page.Title = "Policies of slot " + label
+	}
+
+	page.Data = NewPoliciesView(s, approvals.AllPolicies(s), label)
+	return c.Show(page)
 }
 
 // policyValues fills the form with the policy on an act, or with the defaults. Without a slot, the policy is the cluster's.

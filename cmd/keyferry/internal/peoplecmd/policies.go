@@ -16,23 +16,37 @@ import (
 
 // PoliciesCommand returns "keyferry policies".
 func PoliciesCommand(a *base.App) *cobra.Command {
-	acts := "A policy says how many other people must approve a kind of action. These actions can have one:\n\n"
-	for _, p := range fsm.PolicyActs() {
-		mark := " "
-		if slices.Contains(fsm.SlotPolicyActs(), p) {
-			mark = "*"
-		}
-		acts += fmt.Sprintf("%s %-18s %s\n", mark, p.Act, words.PolicyWord(p.Act))
-	}
 	c := policyList(a, &cobra.Command{
 		Use:   "policies",
 		Short: "List policies, which say how many people must approve an action; set and remove them",
-		Long: acts + "\nChanging or removing a policy needs the approvals that it requires itself.\n\n" +
-			"With --slot, a slot has its own policies on the actions with *. They add to those of the cluster, and\n" +
-			"are approved by the crypto officers whose role names the slot.",
+		Long:  policiesHelp(),
 	})
 	c.AddCommand(policyList(a, &cobra.Command{Use: "list [SLOT]", Short: "List the policies of the cluster, or of a slot"}), policySet(a), policyRemove(a))
 	return c
+}
+
+func policiesHelp() string {
+	var help strings.Builder
+	help.WriteString("A policy says how many other people must approve a kind of action. A set gives many actions one at once:\n\n")
+	for _, set := range fsm.PolicySets() {
+		fmt.Fprintf(&help, "   %-18s %s\n", set.Name, set.Title)
+	}
+
+	help.WriteString("\nThese actions can have a policy. Those with 2 are in the set " + fsm.TwoPerson + ":\n\n")
+	for _, p := range fsm.PolicyActs() {
+		inSet, ofSlots := " ", " "
+		if slices.Contains(fsm.PolicySets()[0].Acts(""), p.Act) {
+			inSet = "2"
+		}
+		if slices.Contains(fsm.SlotPolicyActs(), p) {
+			ofSlots = "*"
+		}
+		fmt.Fprintf(&help, "%s%s %-18s %s\n", inSet, ofSlots, p.Act, p.Words)
+	}
+
+	return help.String() + "\nChanging or removing a policy needs the approvals that it requires itself.\n\n" +
+		"With --slot, a slot has its own policies on the actions with *. They add to those of the cluster, and\n" +
+		"are approved by the crypto officers whose role names the slot."
 }
 
 // orOfSlot makes a command run ofSlot instead if it has the flag --slot, also with an empty value: that must not change the cluster's policy.
@@ -50,34 +64,49 @@ func orOfSlot(c *cobra.Command, slot *string, ofSlot base.RunFunc) *cobra.Comman
 
 func policyList(a *base.App, c *cobra.Command) *cobra.Command {
 	var slot api.SlotRef
-	c.Args, c.RunE = cobra.NoArgs, base.Call(a, api.ListPolicies, nil, func(list []approvals.PolicyView, row func(...any)) {
-		policiesTable(list, row)
-		if len(list) == 0 {
-			row("The cluster has no policies. --slot shows those of a slot.")
-		}
-	})
-	return orOfSlot(c, &slot.Slot, base.Call(a, api.ListSlotPolicies, base.FromArgs(func([]string) api.SlotRef { return slot }), policiesTable))
+	table := func(list []approvals.PolicyView, row func(...any)) { policiesTable(list, slot.Slot, row) }
+	c.Args, c.RunE = cobra.NoArgs, base.Call(a, api.ListPolicies, nil, table)
+	return orOfSlot(c, &slot.Slot, base.Call(a, api.ListSlotPolicies, base.FromArgs(func([]string) api.SlotRef { return slot }), table))
+}
+
+// sayingOfAction is App.Saying for a sentence in which %s stands for the plain name of the action.
+func sayingOfAction(a *base.App, format string, run base.RunFunc) base.RunFunc {
+	return func(c *cobra.Command, args []string) error {
+		return a.Say(run(c, args), fmt.Sprintf(format, words.PolicyWord(args[0])))
+	}
 }
 
 func policyRemove(a *base.App) *cobra.Command {
 	var slot api.SlotRef
-	c := &cobra.Command{Use: "remove ACTION", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
-		RunE: a.Saying("The policy for {} is removed.",
+	c := &cobra.Command{Use: "remove ACTION", Short: "Remove the policy on an action, or switch off a set of policies", Args: cobra.ExactArgs(1),
+		RunE: sayingOfAction(a, "The policy on “%s” is removed.",
 			base.Call(a, api.RemovePolicy, base.FromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil))}
-	return orOfSlot(c, &slot.Slot, a.Saying("The slot's policy for {} is removed.",
+	orOfSlot(c, &slot.Slot, sayingOfAction(a, "The slot's policy on “%s” is removed.",
 		base.Call(a, api.RemoveSlotPolicy, base.FromArgs(func(args []string) api.SlotPolicyRef {
 			return api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
 		}), nil)))
+	return orOfSet(c, leaveSet(a, &slot))
 }
 
-func policiesTable(list []approvals.PolicyView, row func(...any)) {
-	row("ACTION", "APPROVALS", "ROLE", "POSSIBLE APPROVERS", "SET")
-	for _, p := range list {
+// policiesTable says which set is in force, and lists the policies that it does not explain.
+func policiesTable(list []approvals.PolicyView, slot string, row func(...any)) {
+	set := approvals.Nearest(approvals.CompareSets(list, slot))
+	setSummary(set, row)
+	if len(list) == 0 && slot == "" {
+		row("The cluster has no policies. --slot shows those of a slot.")
+	}
+
+	for i, p := range slices.DeleteFunc(slices.Clone(list), set.Explains) {
+		if i == 0 {
+			row("")
+			row("ACTION", "ID", "APPROVALS", "ROLE", "POSSIBLE APPROVERS", "CHANGED")
+		}
+
 		needs := fmt.Sprint(p.Needs)
 		if p.Signed {
 			needs += ", signed with passkeys"
 		}
-		row(p.Act, needs, p.Role, p.Could, base.Ago(p.Set)+" by "+p.By)
+		row(words.PolicyWord(p.Act), p.Act, needs, p.Role, p.Could, base.Ago(p.Set)+" by "+p.By)
 	}
 }
 
@@ -86,10 +115,13 @@ func policySet(a *base.App) *cobra.Command {
 	var role string
 	var signed bool
 	c := &cobra.Command{
-		Use:     "set ACTION --needs N",
+		Use:     "set ACTION",
 		Aliases: []string{"create"},
-		Short:   "Set how many people, in addition to the requester, must approve an action",
-		Args:    cobra.ExactArgs(1),
+		Short:   "Switch on the two-person rule, or set how many people must approve one action",
+		Long: `ACTION is one action, or a set of policies: "keyferry policies --help" lists both. The set
+two-person requires a second person for everything that gives away or destroys a key. It leaves
+existing policies as they are.`,
+		Args: actionOrSet,
 		RunE: base.Call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
 			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role, Version: policyVersion(c)}
 			if c.Flags().Changed("signed") {
@@ -98,17 +130,16 @@ func policySet(a *base.App) *cobra.Command {
 			return q, nil
 		}, nil),
 	}
-	c.Flags().IntVar(&needs, "needs", 1, "`number` of people, 1 to 10")
+	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester, 1 to 10; required for an action")
 	c.Flags().StringVar(&role, "role", fsm.SecurityOfficer, "`role` that they must have")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
-	c.MarkFlagRequired("needs")
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
 		ref := api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
 		return api.SetSlotPolicyRequest{SlotPolicyRef: ref, Needs: needs, Signed: base.IfChanged(c, "signed", signed), Version: policyVersion(c)}, nil
 	}, nil))
 	c.MarkFlagsMutuallyExclusive("slot", "role")
-	set := a.Saying("The policy for {} is set.", c.RunE)
+	set := sayingOfAction(a, "The policy on “%s” is set.", c.RunE)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		err := set(c, args)
 		if api.CodeOf(err) != api.Conflict {
@@ -121,9 +152,10 @@ func policySet(a *base.App) *cobra.Command {
 		}
 		return err
 	}
-	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
+	a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingPolicy(a, c, fsm.Policy{Act: args[0], Slot: slot.Slot, Needs: needs, Role: role, Signed: signed})
 	})
+	return orOfSet(c, adoptSet(a, &slot))
 }
 
 // futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.
