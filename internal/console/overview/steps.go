@@ -295,7 +295,7 @@ func (s *survey) officerStep() Step {
 	case len(own) < 2:
 		return open("They still have to log in and choose a password.", "Show people", "/people")
 	}
-	return done(fmt.Sprintf("There are %d.", len(own)))
+	return s.offeringTwoPersonRule(done(fmt.Sprintf("There are %d.", len(own))))
 }
 
 // factorStep counts only authenticator apps, because the password alone still logs in to an account with a passkey or certificate.

@@ -87,6 +87,8 @@ var actWords = map[string]string{
 	"package.receipt":      "Receipt recorded",
 	"policy.set":           "Policy set",
 	"policy.remove":        "Policy removed",
+	"policy.adopt-set":     "Set of policies switched on",
+	"policy.leave-set":     "Set of policies switched off",
 	"approval.request":     "Approval requested",
 	"approval.approve":     "Request approved",
 	"approval.reject":      "Request rejected",

@@ -51,6 +51,9 @@ func objectNoun(object string) string {
 
 // objectWords name an object in full, for people who have to know exactly which it is.
 func objectWords(object string) string {
+	if plain, isPolicy := words.PolicyObject(object); isPolicy {
+		return plain
+	}
 	noun, name, _ := strings.Cut(object, "/")
 	return strings.TrimSpace(words.Noun(noun) + " " + name)
 }

@@ -112,6 +112,9 @@ func approvalRoutes() []base.Route {
 		base.Post("/policies", fsm.MayManagePolicies, setPolicy),
 		base.Get("/policies/remove", fsm.MayManagePolicies, removePolicyPage),
 		base.Post("/policies/remove", fsm.MayManagePolicies, removePolicy),
+		base.Get("/policies/adopt", fsm.MayManagePolicies, policiesPage),
+		base.Post("/policies/adopt", fsm.MayManagePolicies, adoptSet),
+		base.Post("/policies/leave", fsm.MayManagePolicies, leaveSet),
 
 		base.Get("/repeat/:id", fsm.MayView, repeatPage).Forwardable(),
 	}
@@ -121,5 +124,8 @@ func approvalRoutes() []base.Route {
 func Functions() template.FuncMap {
 	return template.FuncMap{
 		"waitList": newWaitList,
+
+		"policiesPath": policiesPath,
+		"policyTable":  newPolicyTable,
 	}
 }
