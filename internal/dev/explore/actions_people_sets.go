@@ -1,33 +1,44 @@
 package explore
 
-import (
-	"slices"
-	"strings"
-
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-)
+import "strings"
 
 // setOf returns the set two-person as the argument of "keyferry policies", for the cluster or for the slot of a target.
 func setOf(t target) policy {
 	if t.how == "slot" {
-		return policy{Act: fsm.TwoPerson, Slot: t.slot}
+		return policy{Act: "two-person", Slot: t.slot}
 	}
-	return policy{Act: fsm.TwoPerson}
+	return policy{Act: "two-person"}
 }
 
-func policiesOfSet(t target) (list []policy) {
+// policiesOfSet asks the node which policies belong to the set.
+func policiesOfSet(t target) (list []policy, err error) {
 	slot := setOf(t).Slot
-	for _, act := range fsm.PolicySets()[0].Acts(slot) {
+	path := "/policy-sets"
+	if slot != "" {
+		path = "/slots/" + slot + path
+	}
+
+	var sets []struct{ Actions []string }
+	if err := t.m.get(path, &sets); err != nil {
+		return nil, err
+	}
+	for _, act := range sets[0].Actions {
 		list = append(list, policy{Act: act, Slot: slot})
 	}
-	return list
+	return list, nil
 }
 
+// hasSet looks for a policy that no other action sets.
 func (w *world) hasSet(t target) bool {
-	return !slices.ContainsFunc(policiesOfSet(t), func(p policy) bool { return !w.policies[p] })
+	return w.policies[policy{Act: "seat.admit", Slot: setOf(t).Slot}]
 }
 
 func (w *world) adoptSet(t target) error {
+	policies, err := policiesOfSet(t)
+	if err != nil {
+		return err
+	}
+
 	if err := w.appoint(t.m, "bert", "security-officer", ""); err != nil {
 		return err
 	}
@@ -42,7 +53,7 @@ func (w *world) adoptSet(t target) error {
 	if _, err := w.change(t.m, "policy.adopt-set", "", append([]string{"policies", "set"}, setOf(t).args()...)...); err != nil {
 		return err
 	}
-	for _, p := range policiesOfSet(t) {
+	for _, p := range policies {
 		w.policies[p] = true
 	}
 	w.policies[policy{Act: "node.remove"}] = true // also with the set of a slot
@@ -50,6 +61,11 @@ func (w *world) adoptSet(t target) error {
 }
 
 func (w *world) leaveSet(t target) error {
+	policies, err := policiesOfSet(t)
+	if err != nil {
+		return err
+	}
+
 	var escrow struct{ Keys []struct{} }
 	if err := t.m.get("/escrow", &escrow); err != nil {
 		return err
@@ -59,7 +75,7 @@ func (w *world) leaveSet(t target) error {
 		return err
 	}
 
-	for _, p := range policiesOfSet(t) {
+	for _, p := range policies {
 		if p != (policy{Act: "escrow.recover"}) || len(escrow.Keys) == 0 { // without it, nobody could recover those keys
 			delete(w.policies, p)
 			w.weaken(p.Slot, "policy "+p.Act)
