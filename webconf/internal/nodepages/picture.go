@@ -33,7 +33,7 @@ func pictured(s *situation.Situation, nodes []nodeRow, programs []picture.Progra
 		}
 		if r.Troubled() && r.Mark.Tone == words.OK {
 			n.Mark = r.Health
-			n.Mark.Word = strings.TrimSuffix(words.Sentence(r.Health.Word), ".")
+			n.Mark.Word = strings.ToUpper(r.Health.Word[:1]) + r.Health.Word[1:]
 		}
 		c.Nodes = append(c.Nodes, picture.Node{Thing: n, Here: r.Here, Tokens: tokens[r.Name]})
 	}
