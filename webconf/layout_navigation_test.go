@@ -135,6 +135,12 @@ func TestActivationAmongSlots(t *testing.T) {
 		t.Errorf("a slot that is closed on purpose asks for its code:\n%s", page.body)
 	}
 
+	for _, path := range []string{paths.Slots, paths.Activation, paths.Slot("CA"), paths.SlotToken("CA")} {
+		if closed := closedBadge.FindAllStringSubmatch(b.get(path).body, -1); len(closed) == 0 || slices.ContainsFunc(closed, isNotGray) {
+			t.Errorf("%s marks a slot that is closed on purpose as %q", path, closed)
+		}
+	}
+
 	restarted := *a.web.console.Situations.Look(a.Member)
 	restarted.Slots = slices.Clone(restarted.Slots)
 	restarted.Slots[0].ClosedBy = ""
@@ -149,6 +155,11 @@ func TestActivationAmongSlots(t *testing.T) {
 		}
 	}
 }
+
+// closedBadge matches the mark of a closed token, and captures its tone.
+var closedBadge = regexp.MustCompile(`<span class="badge (\w+)"><svg[^>]*><use[^>]*></svg>Closed</span>`)
+
+func isNotGray(badge []string) bool { return badge[1] != "mute" }
 
 // TestFoldedParts: the first steps are one line when most are done, and the settings of synchronization are folded until one is used.
 func TestFoldedParts(t *testing.T) {

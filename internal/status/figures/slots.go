@@ -67,7 +67,7 @@ func newSlot(v *situation.Situation, label string, tokens situation.Tokens) Slot
 			s.Offline = append(s.Offline, t.Node)
 		case t.Active():
 			s.Active = append(s.Active, t.Node)
-		case v.MeantClosed(label, t.Mode, t.State, t.CodeFacts):
+		case t.Resting:
 			s.Resting = append(s.Resting, t.Node)
 		case t.State == fsm.Down:
 			s.Waiting = append(s.Waiting, t.Node)

@@ -150,11 +150,10 @@ func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStandi
 			s.lacking = append(s.lacking, t.Node)
 		case t.Online && t.State == fsm.Down:
 			held := slices.Contains(k.Holders, t.Node)
-			meant := v.MeantClosed(k.Slot, t.Mode, t.State, t.CodeFacts)
 			s.closed = append(s.closed, t.Node)
-			s.resting = s.resting || (held && meant)
-			s.waiting = s.waiting || (held && !meant)
-			s.hindered = s.hindered || !held || !meant
+			s.resting = s.resting || (held && t.Resting)
+			s.waiting = s.waiting || (held && !t.Resting)
+			s.hindered = s.hindered || !held || !t.Resting
 		case t.Active() && (p == coverage.Present || p == coverage.Incomplete):
 			s.usable = true
 			if p == coverage.Incomplete && !s.updating {

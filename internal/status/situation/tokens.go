@@ -14,7 +14,8 @@ import (
 // A Token is a node's part of a slot. For other nodes, its View has only what the replicated state says.
 type Token struct {
 	slots.View
-	Online bool // if not, its State is the last one that was reported
+	Online  bool // if not, its State is the last one that was reported
+	Resting bool // it is closed on purpose; see MeantClosed
 }
 
 // Tokens holds the tokens of one slot, ordered by node.
@@ -33,7 +34,7 @@ func (v *Situation) SlotLabels() []string {
 // Tokens returns the tokens of a slot. For this node, it uses the local state, which is newer.
 func (v *Situation) Tokens(label string) (list Tokens) {
 	if i := slices.IndexFunc(v.Slots, func(s slots.View) bool { return s.Label == label }); i >= 0 {
-		list = append(list, Token{v.Slots[i], true})
+		list = append(list, v.newToken(v.Slots[i], true))
 	}
 
 	for name, s := range v.State.Slots[label].Seats {
@@ -47,11 +48,15 @@ func (v *Situation) Tokens(label string) (list Tokens) {
 		t.Keys = held.List().Len()
 		t.Loose = held.Loose
 		t.Listed = held.Reported
-		list = append(list, Token{t, v.Seen[name].Answers})
+		list = append(list, v.newToken(t, v.Seen[name].Answers))
 	}
 
 	slices.SortFunc(list, func(a, b Token) int { return cmp.Compare(a.Node, b.Node) })
 	return list
+}
+
+func (v *Situation) newToken(s slots.View, online bool) Token {
+	return Token{View: s, Online: online, Resting: v.MeantClosed(s.Label, s.Mode, s.State, s.CodeFacts)}
 }
 
 // Active reports whether the slot is known to be active on the node.
@@ -83,6 +88,8 @@ func (t Token) Mark() words.Mark {
 	switch {
 	case !t.Online:
 		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Unknown"}
+	case t.Resting:
+		return words.RestingMark()
 	case t.Active() && t.CodeRefused:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Active until restart"}
 	}

@@ -58,6 +58,9 @@ func SeatMark(state fsm.SeatState, mode string) Mark {
 	return Mark{Bad, "bad", "Not working"}
 }
 
+// RestingMark returns the mark of a token that is closed on purpose, which is no reason to warn.
+func RestingMark() Mark { return Mark{Mute, "minus", "Closed"} }
+
 // modeWord names an authentication mode.
 func modeWord(mode string) string { return cmp.Or(modeWords[mode], mode) }
 

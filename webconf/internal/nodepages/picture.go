@@ -65,10 +65,7 @@ func picturedToken(s *situation.Situation, t situation.Token) picture.Token {
 	}
 
 	mark := t.Mark()
-	switch {
-	case t.Online && s.MeantClosed(t.Label, t.Mode, t.State, t.CodeFacts):
-		mark = words.Mark{Tone: words.Mute, Icon: "minus", Word: mark.Word}
-	case t.Active() && hsm.Mark.Tone == words.Bad: // the node has not reported the state of the slot yet
+	if t.Active() && hsm.Mark.Tone == words.Bad { // the node has not reported the state of the slot yet
 		mark = hsm.Mark
 	}
 	return picture.Token{Thing: picture.Thing{Name: t.Label, Path: paths.Slot(t.Label), Mark: mark}, HSM: hsm}

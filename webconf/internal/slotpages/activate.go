@@ -56,6 +56,16 @@ func (s closedSlot) Names() situation.SomeNodes {
 	return names
 }
 
+// Mark returns the state of the slot on the nodes that answer. It warns unless the slot is closed on purpose on all of them.
+func (s closedSlot) Mark() words.Mark {
+	for _, seat := range s.Seats {
+		if seat.Answers && !seat.Meant {
+			return seat.Mark
+		}
+	}
+	return words.RestingMark()
+}
+
 // programs returns the applications on the nodes where the slot is closed, and its clients.
 func (s closedSlot) programs(state *fsm.State) (names []string) {
 	for _, seat := range s.Seats {
@@ -118,6 +128,10 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)), Answers: v.Seen[name].Answers || name == v.Node}
 			c.Need, c.Cards = needOf(v, name, label, acts.ForOpening), v.State.Slots[label].RequiresCards(seat)
 			c.Meant = v.MeantClosed(label, seat.Mode, seat.State, seat.CodeFacts)
+			if c.Meant {
+				c.Mark = words.RestingMark()
+			}
+
 			switch {
 			case seat.State == fsm.Broken || seat.Mode == fsm.Generated:
 				a.Others = append(a.Others, c)
