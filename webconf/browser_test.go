@@ -220,7 +220,7 @@ func firstSteps(t *testing.T, c *chromium, first *appliance) {
 		chromedp.Submit(chromedp.ID("setup-code")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.screenshot("status-empty-light-1440")
 	c.accessible("status, empty")
-	for _, p := range []string{"slots", "coverage", "sync", "applications", "jobs"} {
+	for _, p := range []string{"slots", "keys", "sync", "applications", "jobs"} {
 		c.do(chromedp.Navigate(first.site.URL+"/"+p), chromedp.WaitReady(chromedp.CSS("main")))
 		c.screenshot(p + "-empty-light-1440")
 		c.accessible(p + ", empty")
@@ -310,11 +310,14 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 	t.Helper()
 	mine, theirs := conflictOf(t, first, "mgmtca-g3-sign")
 	return []seen{
-		at(first, "status", "/"), at(first, "hsm", "/hsm"), at(first, "protection", "/protection"), at(first, "restart", "/restart"), at(first, "custody", "/custody"), at(first, "activate", "/activate"), at(first, "custodians", "/slots/ManagementCA/custody"), at(first, "slots", "/slots"), at(first, "slot-manual", "/slots/ManagementCA"),
+		at(first, "status", "/"), at(first, "hsm", "/hsm"), at(first, "protection", "/protection"),
+		at(first, "slots-restart", paths.RestartForecast), at(first, "slots-codes", paths.CodeHolders), at(first, "slots-activation", paths.Activation),
+		at(first, "custodians", "/slots/ManagementCA/custody"), at(first, "slots", "/slots"), at(first, "slot-manual", "/slots/ManagementCA"),
 		at(first, "slot-generated", "/slots/IssuingCA-G2"), at(first, "slot-closed", "/slots/Timestamping"), at(first, "newslot", "/new-slot"), at(first, "slotsync", "/slots/ManagementCA/sync"), at(first, "waiting", "/sync/waiting"),
-		at(first, "all-keys", "/keys"), at(first, "coverage", "/coverage"), at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
+		at(first, "keys", paths.Keys), at(first, "keys-by-node", paths.KeysByNode), at(first, "keys-destroyed", paths.DestroyedKeys),
+		at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
 		at(first, "receipt", paths.Receipt(packageID(t, first, made), "node2")), at(first, "applications", "/applications"), at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
-		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "roles", "/roles"), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
+		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "people-roles", paths.Roles), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"),
 		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", alertpages.NewRecipientPath), at(first, "recipient", alertpages.NewRecipientPath+"?kind=mail"),
 		at(first, "import-wrapped", "/slots/ManagementCA/import-wrapped"),
@@ -341,7 +344,7 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 		}}
 	}
 	list := []seen{login(nodes[2], "preview", paths.Package(waiting)), login(nodes[1], "job-import", paths.Job(imported)), at(nodes[2], "slot-absent", "/slots/Timestamping")}
-	list = append(list, seen{"coverage-live", nodes[0].site.URL + "/coverage?text=made", func(c *chromium) {
+	list = append(list, seen{"coverage-live", nodes[0].site.URL + paths.KeysByNode + "&text=made", func(c *chromium) {
 		generate(c.t, nodes[0].application(c.t, "ManagementCA"), ecKey("made-while-looking"))
 		eventually(c.t, "the key shows up by itself", func() bool {
 			return evaluate[bool](c, `document.querySelector(".matrix").innerText.includes("made-while-looking")`)

@@ -16,7 +16,7 @@ type drawnState struct {
 	name string
 	base.Document
 	plain    bool // it has no script of its own, so it leaves nothing behind in a window
-	thorough bool // axe checks it too, which takes much longer than the other checks
+	thorough bool // it is the first of its template, so axe checks it too, which takes much longer than the other checks
 }
 
 // refresh would take the browser away from a page before it is checked.
@@ -28,8 +28,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 	t.Helper()
 	views := parsedViews(t)
 	inTemplate := map[string]bool{} // the parts of each template that were seen
-	anywhere := map[string]bool{}
-	count := map[string]int{} // by name
+	count := map[string]int{}       // by name
 	visited := map[string]bool{}
 
 	for _, p := range slices.Concat(everyPage("degraded"), everyPage("closed"), everyPage("one"), everyPage("empty")) {
@@ -51,9 +50,8 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		}
 		count[name]++
 
-		unusual := addNew(anywhere, "", parts)
 		d.HTML = refresh.ReplaceAll(d.HTML, nil)
-		states = append(states, drawnState{fmt.Sprintf("%s-%d-%s", name, count[name], p.state), d, p.Script == "", unusual || !visited[p.Name]})
+		states = append(states, drawnState{fmt.Sprintf("%s-%d-%s", name, count[name], p.state), d, p.Script == "", !visited[p.Name]})
 		visited[p.Name] = true
 	}
 
