@@ -89,7 +89,7 @@ func unreadyTokens(slot fsm.Slot, mode string) (tasks []Task) {
 		var until string
 		switch waits := slot.Seats[node].Waits; {
 		case waits && mode == fsm.Shared && slot.Due(node):
-			until = `its custodians have taken part under "Activation"`
+			until = `its custodians have taken part under "Slots"`
 		case waits:
 			until = "a security officer lets it take part"
 			t.Command = command("slots admit", slot.Label, node)

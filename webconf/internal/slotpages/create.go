@@ -326,7 +326,7 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 	}
 
 	if v, err := c.Member.Slots.One(n.Label); err == nil && v.Waits && v.Custodians {
-		note += " It gets no keys until its custodians have taken part under “Activation”, within an hour."
+		note += " It gets no keys until its custodians have taken part under “Slots”, within an hour."
 	} else if err == nil && v.Waits {
 		note += " No keys are copied to or from this node until a security officer admits it."
 	}

@@ -216,9 +216,9 @@ func setCustody(c *base.Call) error {
 			if err == nil && threshold == len(n.Holders) { // the page still shows the current ones
 				c.Warn("After this change: " + words.AllNeeded)
 			}
-			return "The current custodians have been asked. The change takes effect once enough of them have agreed on the Activation page, within an hour.", err
+			return "The current custodians have been asked. The change takes effect once enough of them have agreed under “Slots”, within an hour.", err
 		}
-		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part on the Activation page.",
+		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part under “Slots”.",
 			c.Member.Custody.Publish(ctx, c.Actor, n)
 	}, "threshold")
 }
@@ -239,7 +239,7 @@ func leaveCustody(c *base.Call) error {
 			}
 		}
 		_, err := c.Member.Custody.Leave(ctx, c.Actor, label, mode, f.Code("code"))
-		return "The custodians have been asked. The change takes effect once enough of them have agreed on the Activation page, within an hour.", err
+		return "The custodians have been asked. The change takes effect once enough of them have agreed under “Slots”, within an hour.", err
 	}, "code")
 }
 
