@@ -26,6 +26,22 @@ func waitsFor(text string) error {
 	return &fsm.Error{Code: fsm.NeedsApproval, Message: text, Approval: "abc"}
 }
 
+// withSetInForce returns the page of policies with the first set switched on, and the second ready to be.
+func withSetInForce(s *fsm.State, policies []approvals.PolicyView, text string) peoplepages.PoliciesView {
+	v := peoplepages.NewPoliciesView(s, nil, "")
+	for i := range v.Sets {
+		v.Sets[i].Problem = ""
+		v.Sets[i].Approvers = []string{"anna", text}
+	}
+
+	v.Sets[0].InForce = true
+	v.Sets[0].MayLeave = true
+	v.Nearest = v.Sets[0].SetView
+	v.Differences = []string{text}
+	v.OfSet = policies
+	return v
+}
+
 // adminPages are those of applications, nodes, people, policies and the audit log.
 func adminPages(v *situation.Situation, text string) []base.Page {
 	policies := []approvals.PolicyView{
@@ -42,6 +58,7 @@ func adminPages(v *situation.Situation, text string) []base.Page {
 		{Name: "renew", Title: "Renew", Nav: "/identity", Form: failed("renew", text), Data: nodepages.RenewView{Key: "AA:BB"}},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: peoplepages.NewPoliciesView(v.State, nil, "")},
 		{Name: "policies", Title: "Policies", Nav: "/policies", Data: peoplepages.NewPoliciesView(v.State, policies, "")},
+		{Name: "policies", Title: "Policies", Nav: "/policies", Data: withSetInForce(v.State, policies, text)},
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: auditpages.NewAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
 		{
 			Name:  "audit",
