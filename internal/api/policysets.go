@@ -23,7 +23,8 @@ var AdoptPolicySet = declare[[]approvals.SetView](Spec{
 
 // LeavePolicySet switches a set off, together with a larger one that is in force. That needs one
 // request with the approvals of all policies that it removes. A smaller set stays in force, and so
-// do policies that need more or other approvals than those of a set.
+// do policies that need more or other approvals than those of a set. The policy on recovering keys
+// stays while a key is in escrow, and the one on removing nodes while a slot has its own set.
 var LeavePolicySet = declare[None](Spec{
 	Name: "LeavePolicySet", Summary: "Switch off a set of policies",
 	Method: del, Path: "/policy-sets/:set", May: fsm.MayManagePolicies, Reach: Network,

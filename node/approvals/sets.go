@@ -52,13 +52,13 @@ func Sets(s *fsm.State, label string) []SetView {
 	list := CompareSets(AllPolicies(s), label)
 	approvers, _ := fsm.SetApprovers(s, label)
 	problem := fsm.CheckPolicySet(s, label)
+	gap := fsm.SetGap(s, label)
 	for i := range list {
 		list[i].Approvers = approvers
 		if problem != nil {
 			list[i].Problem = fsm.AsError(problem).Message
-		} else if list[i].InForce && !fsm.GuardsNodes(s) {
-			list[i].Problem = "one security officer can declare a node stolen, which takes its token from the slot: " +
-				"give the cluster a policy on removing nodes"
+		} else if list[i].InForce && gap != nil {
+			list[i].Problem = fsm.AsError(gap).Message
 		}
 	}
 	return list

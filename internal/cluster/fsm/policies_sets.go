@@ -82,7 +82,8 @@ func (set PolicySet) Adopt(label string) *AdoptPolicySet {
 }
 
 // Leave returns the command that ends the set, and any larger one that is in force. A smaller set stays. So do policies that differ from
-// those of a set, and the one without which no key could be recovered from escrow. The command has no acts if nothing is to be removed.
+// those of a set, the one without which no key could be recovered from escrow, and the one on which the set of a slot depends.
+// The command has no acts if nothing is to be removed.
 func (set PolicySet) Leave(s *State, label string) *LeavePolicySet {
 	at := slices.IndexFunc(policySets, func(other PolicySet) bool { return other.Name == set.Name })
 	acts := set.Acts(label)
@@ -96,9 +97,24 @@ func (set PolicySet) Leave(s *State, label string) *LeavePolicySet {
 		p, _ := s.Policy(label, act)
 		inSmaller := at > 0 && slices.Contains(policySets[at-1].acts, act)
 		opensEscrow := label == "" && act == escrowRecover && len(s.Whole().Escrow.Keys) > 0
-		return !AsInSets(p) || inSmaller || opensEscrow
+		guardsSlot := act == "node.remove" && len(SlotsUnderSet(s.Whole())) > 0
+		return !AsInSets(p) || inSmaller || opensEscrow || guardsSlot
 	})
 	return &LeavePolicySet{PolicySetChange{Set: set.Name, Slot: label, Acts: acts}}
+}
+
+// SlotsUnderSet returns the labels of the slots that have a set of their own in force, in order.
+func SlotsUnderSet(s *State) []string {
+	return slices.DeleteFunc(sorted(s.Slots), func(label string) bool { return len(policySets[0].Lacks(s, label)) > 0 })
+}
+
+// SetGap returns why one person could get around the set of a slot by way of policies that are not the slot's, or nil.
+func SetGap(s *State, label string) error {
+	if !GuardsNodes(s) {
+		return Errorf(Conflict, "one security officer can declare a node stolen, which takes its token from the slot: "+
+			"give the cluster a policy on removing nodes")
+	}
+	return s.checkSetEscrow(label)
 }
 
 // policyOfSets returns the policy that a set gives to an act: one approval by a security officer, or by one of the slot's own officers.

@@ -151,6 +151,15 @@ func TestSetOfASlot(t *testing.T) {
 	}
 }
 
+func TestLeavingKeepsWhatTheSetOfASlotNeeds(t *testing.T) {
+	own := RoleGrant{Role: CryptoOfficer, Slots: []string{"payments"}}
+	s := staffed(t, person("olga", own), person("oscar", own), step{"node1", anna, twoPerson.Adopt("payments")}, step{"node1", anna, twoPerson.Adopt("")})
+	s = play(t, s, withSofie("off", twoPerson.Leave(s, ""))...)
+	if err := SetGap(s, "payments"); err != nil || len(s.Policies) != 1 {
+		t.Errorf("the cluster has the policies %v: %v", sorted(s.Policies), err)
+	}
+}
+
 func TestSetNeedsTwoApprovers(t *testing.T) {
 	own := RoleGrant{Role: CryptoOfficer, Slots: []string{"payments"}}
 	sofieIs := func(temporary, disabled bool) []step {

@@ -1,6 +1,9 @@
 package explore
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // setOf returns the set two-person as the argument of "keyferry policies", for the cluster or for the slot of a target.
 func setOf(t target) policy {
@@ -60,6 +63,16 @@ func (w *world) adoptSet(t target) error {
 	return nil
 }
 
+// anySlotHasSet asks the node whether a slot has a set of its own in force. The request fails for a slot that does not exist.
+func anySlotHasSet(t target) bool {
+	return slices.ContainsFunc(slotNames, func(slot string) bool {
+		var sets []struct {
+			InForce bool `json:"in_force"`
+		}
+		return t.m.get("/slots/"+slot+"/policy-sets", &sets) == nil && sets[0].InForce
+	})
+}
+
 func (w *world) leaveSet(t target) error {
 	policies, err := policiesOfSet(t)
 	if err != nil {
@@ -71,12 +84,17 @@ func (w *world) leaveSet(t target) error {
 		return err
 	}
 
+	stays := map[policy]bool{
+		{Act: "escrow.recover"}: len(escrow.Keys) > 0, // without it, nobody could recover those keys
+		{Act: "node.remove"}:    anySlotHasSet(t),
+	}
+
 	if _, err := w.change(t.m, "policy.leave-set", "", append([]string{"policies", "remove"}, setOf(t).args()...)...); err != nil {
 		return err
 	}
 
 	for _, p := range policies {
-		if p != (policy{Act: "escrow.recover"}) || len(escrow.Keys) == 0 { // without it, nobody could recover those keys
+		if !stays[p] {
 			delete(w.policies, p)
 			w.weaken(p.Slot, "policy "+p.Act)
 		}
