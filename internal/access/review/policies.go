@@ -42,6 +42,16 @@ func (c *comparison) comparePolicies(where string, was, is map[string]fsm.Policy
 	}
 }
 
+// warnOfGapsInSets names the slots whose own set depends on a policy that the command removes elsewhere.
+func (c *comparison) warnOfGapsInSets() {
+	for _, label := range fsm.SlotsUnderSet(c.After) {
+		gap := fsm.SetGap(c.After, label)
+		if gap != nil && fsm.SetGap(c.Before, label) == nil {
+			c.add(Access, "Two-person rule of slot "+label, "It no longer holds, because %s.", fsm.AsError(gap).Message)
+		}
+	}
+}
+
 // describeSet says what a set of policies requires from now on, and what it cannot prevent.
 func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 	set, err := fsm.PolicySetNamed(cmd.Set)
@@ -62,7 +72,7 @@ func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 		"Nobody approves their own request, and one from a node's command line needs two approvals.", who, text.And(approvers))
 	if len(approvers) == 2 && cmd.Slot == "" { // for a slot, a security officer can ask in the place of one of them
 		c.add(Final, "No spare approver", "If %s or %s can no longer log in, the other cannot get approvals, not even for a new password, "+
-			"a new officer or switching this off. Appoint a third officer soon.", approvers[0], approvers[1])
+			"a new officer or switching this off. It is safer to appoint a third officer first.", approvers[0], approvers[1])
 	}
 
 	if cmd.Slot != "" && !fsm.GuardsNodes(c.Before) {
@@ -82,10 +92,32 @@ func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 		c.add(Next, "Policies that stay as they are", "%s.", explain.Acts(kept))
 	}
 
+	if cmd.Slot == "" {
+		c.listUnfinishedSetup()
+	}
+
 	c.listAutomaticSlots(labels)
 	c.listDeletingClients(labels)
 	c.listBeyondPolicies(labels)
 	c.warnOfSharedLogins()
+}
+
+// listUnfinishedSetup names the first steps that are quicker before the set is in force.
+func (c *comparison) listUnfinishedSetup() {
+	var steps []string
+	if len(c.Before.Nodes) == 1 {
+		steps = append(steps, "inviting nodes")
+	}
+	if c.Before.Backup.Code.Digest() == "" {
+		steps = append(steps, "creating the recovery code")
+	}
+	if len(c.Before.Slots) == 0 {
+		steps = append(steps, "creating slots")
+	}
+
+	if len(steps) > 0 {
+		c.add(Next, "If you are still setting up", "You will need approval for %s. To avoid waiting for it, do that first.", text.And(steps))
+	}
 }
 
 // listAutomaticSlots names the slots whose nodes continue to copy keys, because what nodes do automatically needs no approval.

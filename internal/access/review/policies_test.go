@@ -25,6 +25,7 @@ func TestReviewOfASet(t *testing.T) {
 	checkSays(t, plain, Final, "No spare approver", "")
 	checkSays(t, plain, Next, "Policies that stay as they are", "")
 	checkSays(t, plain, Programs, "Client app", "")
+	checkSays(t, plain, Next, "If you are still setting up", "inviting nodes")
 	checkWarns(t, plain, "")
 
 	s := changed(withMode(withOfficers("ann", "ben"), fsm.Manual), func(s *fsm.State) {
@@ -51,4 +52,18 @@ func TestReviewOfLeavingASet(t *testing.T) {
 	r := dryRun(t, s, fsm.PolicySets()[0].Leave(s, ""))
 	checkSays(t, r, Access, "One person with the role", "policy: Destroy key on every node; Admit node to a slot.")
 	checkSays(t, r, Next, "Policies that stay", "Remove node")
+}
+
+func TestReviewOfAGapInTheSetOfASlot(t *testing.T) {
+	s := changed(withOfficers("ann", "ben", "cat"), func(s *fsm.State) {
+		guarded := s.Slots[slot]
+		guarded.Policies = map[string]fsm.Policy{}
+		for _, act := range fsm.PolicySets()[0].Acts(slot) {
+			guarded.Policies[act] = fsm.Policy{Act: act, Needs: 1, Role: fsm.CryptoOfficer, Slot: slot}
+		}
+		s.Slots = statetest.Set(s.Slots, slot, guarded)
+		s.Policies = map[string]fsm.Policy{"node.remove": {Act: "node.remove", Needs: 1, Role: fsm.SecurityOfficer}}
+	})
+	r := dryRun(t, s, &fsm.RemovePolicy{Act: "node.remove"})
+	checkSays(t, r, Access, "Two-person rule of slot "+slot, "declare a node stolen")
 }

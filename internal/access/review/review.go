@@ -100,6 +100,7 @@ func (c *comparison) run() Review {
 	c.review = Review{Action: c.Act, Consequences: []Consequence{}}
 	c.compareAccess()
 	c.comparePolicies("", c.Before.Policies, c.After.Policies)
+	c.warnOfGapsInSets()
 	for _, label := range sorted(c.Before.Slots) {
 		c.compareSlot(label)
 	}
