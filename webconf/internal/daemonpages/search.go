@@ -57,7 +57,7 @@ var synonyms = map[string]string{
 	base.CardsPath:       "smartcard YubiKey PIV register",
 	"/hsm":               "module library driver",
 	"/people":            "users accounts reset password",
-	"/policies":          "four eyes dual control approval",
+	"/policies":          "four eyes dual control approval two-person rule require two people",
 	base.ProgramsPath:    "applications revoke clients",
 	base.RestoreKeysPath: "recover keys backup",
 	paths.Destinations:   "backup S3 SFTP NAS",
@@ -90,7 +90,7 @@ func objectTasks(s *situation.Situation, may func(fsm.Permission, string) bool) 
 	for _, label := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		add(fsm.MayManageCodes, label, "Isolation of slot", label, paths.Slot(label)+"/isolation", "isolate hide restrict")
 		add(fsm.MayManageCodes, label, "Accounts and purposes of slot", label, paths.Slot(label)+"/uses", "limit restrict allowed")
-		add(fsm.MayManagePolicies, fsm.AnySlot, "Add a policy for slot", label, "/new-policy?slot="+url.QueryEscape(label), "own policies restrict")
+		add(fsm.MayManagePolicies, fsm.AnySlot, "Policies of slot", label, "/policies?slot="+url.QueryEscape(label), "add own policy require approvals restrict")
 	}
 
 	const signTerms = "CSR PKCS#10 signing issue"
