@@ -83,6 +83,15 @@ func PolicyObject(object string) (string, bool) {
 	return "policy on “" + fsm.PlainAct(name) + "”", isPolicy
 }
 
+// PlainPolicy is PolicyObject for texts that show any other object as it is stored.
+func PlainPolicy(object string) string {
+	plain, isPolicy := PolicyObject(object)
+	if !isPolicy {
+		return object
+	}
+	return plain
+}
+
 // ownPolicy matches the action in the detail of a command about a slot's policy.
 var ownPolicy = regexp.MustCompile(`^its own policy on ([a-z.-]+)`)
 

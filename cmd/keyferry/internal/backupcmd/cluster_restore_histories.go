@@ -71,7 +71,7 @@ func historyRows(p *restoreflow.Plan, row func(...any)) {
 			row("    " + base.Count(h.Earlier(), "earlier change") + ", and then")
 		}
 		for _, c := range h.Changes {
-			row(fmt.Sprintf("    %s  %s: %s, by %s", c.Time.UTC().Format("2006-01-02 15:04 UTC"), words.ActWord(c.Act), c.Object, c.By))
+			row(fmt.Sprintf("    %s  %s: %s, by %s", c.Time.UTC().Format("2006-01-02 15:04 UTC"), words.ActWord(c.Act), words.PlainPolicy(c.Object), c.By))
 		}
 	}
 	row("")

@@ -41,16 +41,9 @@ func approvalArg(_ *cobra.Command, args []string) (api.ApprovalRef, error) {
 func approvalsTable(list []approvals.View, row func(...any)) {
 	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS")
 	for _, v := range list {
-		row(v.ID, words.PolicyWord(v.Act), objectOf(v), v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v),
+		row(v.ID, words.PolicyWord(v.Act), words.PlainPolicy(v.Object), v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v),
 			v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))
 	}
-}
-
-func objectOf(v approvals.View) string {
-	if plain, isPolicy := words.PolicyObject(v.Object); isPolicy {
-		return plain
-	}
-	return v.Object
 }
 
 // progressOf counts the approvals of a request. What one that has ended needed is not kept.
@@ -88,7 +81,7 @@ func stateOf(v approvals.View) string {
 func approvalTable(v approvals.View, row func(...any)) {
 	row("Request", v.ID)
 	row("Action", words.PolicyWord(v.Act))
-	row("Object", objectOf(v))
+	row("Object", words.PlainPolicy(v.Object))
 	about, parts := issuing.PartsIn(v.Act, words.Detail(v.Act, v.Detail))
 	row("Detail", base.OrDash(about))
 	for _, p := range parts {

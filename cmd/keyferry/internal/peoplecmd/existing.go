@@ -85,7 +85,7 @@ func existingPolicy(a *base.App, c *cobra.Command, wanted fsm.Policy) (_ *base.E
 	}
 
 	p := list[i]
-	e := &base.Existing{What: "the policy for " + p.Act, Value: p}
+	e := &base.Existing{What: "the policy on “" + fsm.PlainAct(p.Act) + "”", Value: p}
 	base.Compare(e, "--needs", p.Needs, wanted.Needs)
 	base.Compare(e, "--signed", p.Signed, wanted.Signed)
 	if !ofSlot {

@@ -102,7 +102,7 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 		id := situation.Request(a.ID)
 		asks := a.Asker.Name + a.Asker.Via() + " asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
-		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))
+		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), words.PlainPolicy(a.Object), words.Detail(a.Act, a.Detail)))
 		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
 			Labeled: notify.Wording{Text: situation.Clip(labeled), Remedy: remedy}})
