@@ -312,7 +312,7 @@ func (m *Member) roots() []*x509.Certificate {
 // admits tells whether a certificate is that of a member: it is for the registered identity key, whichever owner has
 // certified that. A node that was away may have missed that another got a new key, and learns of it only from a node
 // that it admits. So while it sees no majority, it also admits a key that the current owner has certified in that name,
-// and that has never been a member's.
+// and that has never been a member's. Its certificate must be later than the registered one, or name the same admin token.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
 	key := fsm.KeyHash(pic)
@@ -325,7 +325,7 @@ func (m *Member) admits(name string, pic *x509.Certificate) error {
 	switch {
 	case m.Cluster.Status().Quorum, pic.Subject.CommonName != name, n.Had(key), s.KnowsIdentity(key):
 		return refused
-	case s.MayHaveForgotten(n, pic.NotBefore) && !isLater(pic, n):
+	case !isLater(pic, n) && !newWithoutDate(s, n, pic):
 		return refused
 	case identity.MadeBy(pic, identity.OwnerOf(pic, m.Identity.Owners())) != nil:
 		return refused

@@ -67,6 +67,14 @@ func isLater(pic *x509.Certificate, n fsm.Node) bool {
 	return err == nil && pic.NotBefore.After(registered.NotBefore)
 }
 
+// newWithoutDate reports whether a key that s does not know counts as a new one of n, however early its certificate begins. The owner
+// must have certified it for the admin token of n. An offline owner may also have certified a node of that name in another cluster,
+// and s knows nothing of that cluster's keys, not even of the stolen ones.
+func newWithoutDate(s *fsm.State, n fsm.Node, pic *x509.Certificate) bool {
+	registered, err := x509.ParseCertificate(n.Identity)
+	return err == nil && pic.Subject.SerialNumber == registered.Subject.SerialNumber && !s.MayHaveForgotten(n, pic.NotBefore)
+}
+
 // checkAbsent refuses a certificate for a new key that a node which is away would not accept on its return; see admits.
 func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error {
 	s := rn.m.State()
@@ -79,7 +87,7 @@ func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		admitsIt := s.Nodes[name].Protocol >= fsm.ProtocolRetired && !s.MayHaveForgotten(self, pic.NotBefore)
+		admitsIt := s.Nodes[name].Protocol >= fsm.ProtocolRetired && newWithoutDate(s, self, pic)
 		if name == self.Name || admitsIt {
 			continue
 		}
