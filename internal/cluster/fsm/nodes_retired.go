@@ -47,13 +47,19 @@ func (s *State) KnowsIdentity(key string) bool {
 }
 
 // MayHaveForgotten reports whether a key that KnowsIdentity does not know may still have had the name of n, because older versions kept
-// no record, or a restore or forced recovery has lost a part of it. Such a key was certified before the history of n begins. certified is
-// when its certificate became valid.
+// no record, or a restore or forced recovery has lost a part of it. Such a key was certified before the history of n begins, or before the
+// last loss. certified is when its certificate became valid.
 func (s *State) MayHaveForgotten(n Node, certified time.Time) bool {
 	known := n.Joined
 	if len(n.Past) == maxPast {
 		known = n.Past[0].Until
 	}
+	for _, f := range s.Forced {
+		if f.Time.After(known) {
+			known = f.Time
+		}
+	}
+
 	complete := s.Cluster.AllRetired && len(s.Forced) == 0
 	return !complete && !certified.After(known)
 }

@@ -32,6 +32,18 @@ func TestNoIdentityKeyIsForgotten(t *testing.T) {
 	}
 }
 
+func TestKeysOfALostHistory(t *testing.T) {
+	lost := epoch.Add(time.Hour)
+	s := &State{Cluster: Info{AllRetired: true}, Forced: []Forced{{Time: lost}}}
+	n := Node{Joined: epoch}
+	if !s.MayHaveForgotten(n, lost.Add(-time.Minute)) {
+		t.Error("a key from the lost history counts as new")
+	}
+	if s.MayHaveForgotten(n, lost.Add(time.Minute)) {
+		t.Error("a key from after the loss counts as forgotten")
+	}
+}
+
 func TestKeysThatAnOlderVersionMayHaveForgotten(t *testing.T) {
 	upgraded := new(State)
 	n := Node{Joined: epoch}
