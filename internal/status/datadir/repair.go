@@ -22,7 +22,7 @@ const (
 	GiveWay                // the same for an intact member, because there are two clusters and the other one stays
 )
 
-const giveWayAdvice = `If a forced recovery has left two clusters and the other one stays, run "keyferry repair --two-clusters"`
+const giveWayAdvice = `If a forced recovery or a restore has left two clusters and the other one stays, run "keyferry repair --two-clusters"`
 
 // A Plan is what a repair does.
 type Plan struct {

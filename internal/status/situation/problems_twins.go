@@ -11,20 +11,19 @@ import (
 // These problems show that two clusters have one ID: one was restored from a backup of the other, and both run.
 const (
 	twinDanger = "Both clusters have the same keys, and neither sees the revocations and other changes of the other."
-	twinAside  = "move their data directories aside, and let them join again. " +
-		"Keep those directories, because they have the only authentication codes of generated slots."
+	twinRepair = `run "keyferry repair --two-clusters" on each, and let them join again.`
 )
 
 var (
 	oldNodeRuns = define(Kind{Code: "old_node_runs", severity: Bad, Plain: true, Local: true, link: showNodes,
 		Says:   "The old node {subject} still runs, although the cluster was restored without it.",
 		plural: "The old nodes {subjects} still run, although the cluster was restored without them.",
-		remedy: twinDanger + " Check whether the old nodes have keys or changes that you need. Then stop their daemons, " + twinAside})
+		remedy: twinDanger + " Check whether the old nodes have keys or changes that you need. Then stop their daemons, " + twinRepair})
 	nodeDisplaced = define(Kind{Code: "node_displaced", severity: Bad, Plain: true, link: showNodes,
 		Says:   "At the address of {node}, another cluster with the same ID answers.",
 		plural: "At the addresses of {nodes}, another cluster with the same ID answers.",
 		remedy: "One of the two was probably restored from a backup. " + twinDanger +
-			" Decide which one to keep. Stop the daemons of the other one's nodes, " + twinAside})
+			" Decide which one to keep. Stop the daemons of the other one's nodes, " + twinRepair})
 	foreignBackup = define(Kind{Code: "foreign_backup", severity: Bad, Local: true, link: showBackups,
 		Says:   "Another cluster with the same ID has stored a backup in {subject}.",
 		plural: "Another cluster with the same ID has stored backups in {subjects}.",

@@ -23,6 +23,20 @@ func TestDisplacedNodeIsNotOffline(t *testing.T) {
 	}
 }
 
+// A node whose data directory is moved aside loses the codes of its generated slots. The repair keeps them.
+func TestTwinsAreToldToRepair(t *testing.T) {
+	v := &Situation{Node: "node2", Twins: []twins.Twin{{Node: "node1", Member: "node1"}, {Node: "node3"}}}
+	list := v.twinProblems()
+	if len(list) != 2 {
+		t.Fatalf("%+v", list)
+	}
+	for _, p := range list {
+		if !strings.Contains(p.Remedy, "keyferry repair --two-clusters") {
+			t.Errorf("%s: %s", p.Kind, p.Remedy)
+		}
+	}
+}
+
 func TestForeignBackupNamesFileAndNode(t *testing.T) {
 	v := &Situation{Node: "node1", Strangers: map[string][]strangers.Backup{"nas": {{Name: "keyferry-x.tar", Point: fsm.BackupPoint{Node: "spare"}}}}}
 	list := v.strangerProblems()

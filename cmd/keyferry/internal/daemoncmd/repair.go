@@ -25,8 +25,8 @@ nodes. Stop the daemon first, and run this command as root or as the daemon's us
 No other node has node.db and node.key, or the data of a cluster of one node. For those, the command
 changes nothing, and says what is lost and what to do.
 
-If a forced recovery has left two clusters, run it with --two-clusters on each node of the one that
-you give up. Those nodes keep their slots and stored codes, and can then join the other cluster.`,
+If a forced recovery or a restore has left two clusters, run it with --two-clusters on each node of
+the one that you give up. Those nodes keep their slots and stored codes, and can then join the other.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			scope := datadir.Damaged
@@ -121,7 +121,7 @@ func confirmRepair(a *base.App, scope datadir.Scope, yes bool) error {
 		`If an alert says that its data differs from that of the others, "keyferry cluster rejoin" shows those changes first.`
 	switch {
 	case scope == datadir.GiveWay:
-		return a.Confirm(yes, "This node gives up all changes of its cluster since the two have parted, "+
+		return a.Confirm(yes, "This node gives up all changes of its cluster since the two parted, "+
 			"including revocations, copies in escrow, key domains and the shares of custodians. Its tokens keep their keys.")
 	case scope == datadir.State && a.IsTerminal():
 		return a.Confirm(yes, ownChanges)
