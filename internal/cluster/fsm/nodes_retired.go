@@ -47,19 +47,28 @@ func (s *State) KnowsIdentity(key string) bool {
 }
 
 // MayHaveForgotten reports whether a key that KnowsIdentity does not know may still have had the name of n, because older versions kept
-// no record, or a restore or forced recovery has lost a part of it. Such a key was certified before the history of n begins, or before the
+// no record, or the cluster has lost a part of its history. Such a key was certified before the history of n begins, or before the
 // last loss. certified is when its certificate became valid.
 func (s *State) MayHaveForgotten(n Node, certified time.Time) bool {
+	lost := s.lastLossOfHistory()
+	if s.Cluster.AllRetired && lost.IsZero() {
+		return false
+	}
+
 	known := n.Joined
 	if len(n.Past) == maxPast {
 		known = n.Past[0].Until
 	}
+	return !certified.After(known) || !certified.After(lost)
+}
+
+// lastLossOfHistory returns the time of the last restore, forced recovery or detected rollback. It is zero if there was none.
+func (s *State) lastLossOfHistory() time.Time {
+	last := s.Backup.Rollback.Time
 	for _, f := range s.Forced {
-		if f.Time.After(known) {
-			known = f.Time
+		if f.Time.After(last) {
+			last = f.Time
 		}
 	}
-
-	complete := s.Cluster.AllRetired && len(s.Forced) == 0
-	return !complete && !certified.After(known)
+	return last
 }

@@ -34,13 +34,18 @@ func TestNoIdentityKeyIsForgotten(t *testing.T) {
 
 func TestKeysOfALostHistory(t *testing.T) {
 	lost := epoch.Add(time.Hour)
-	s := &State{Cluster: Info{AllRetired: true}, Forced: []Forced{{Time: lost}}}
+	forced := &State{Cluster: Info{AllRetired: true}, Forced: []Forced{{Time: lost}}}
+	rolledBack := &State{Cluster: Info{AllRetired: true}}
+	rolledBack.Backup.Rollback.Time = lost
+
 	n := Node{Joined: epoch}
-	if !s.MayHaveForgotten(n, lost.Add(-time.Minute)) {
-		t.Error("a key from the lost history counts as new")
-	}
-	if s.MayHaveForgotten(n, lost.Add(time.Minute)) {
-		t.Error("a key from after the loss counts as forgotten")
+	for name, s := range map[string]*State{"forced recovery": forced, "rollback": rolledBack} {
+		if !s.MayHaveForgotten(n, lost.Add(-time.Minute)) {
+			t.Errorf("%s: a key from the lost history counts as new", name)
+		}
+		if s.MayHaveForgotten(n, lost.Add(time.Minute)) {
+			t.Errorf("%s: a key from after the loss counts as forgotten", name)
+		}
 	}
 }
 
