@@ -45,10 +45,14 @@ var keyActions = []action{
 		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
 	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: (*world).confirmCertificateLoss,
 		when: func(w *world, t target) bool { return w.program.carries && isCurrent(w, t) && t.k.lacksCertificate() }},
-	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
+	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow", "find"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
 		run: (*world).decideDeletion,
 		when: func(w *world, t target) bool {
-			return t.k.usable() && w.last.anywhere(t.k, "removed") && (t.how == "restore" || t.k.mayEnd == byPolicy)
+			applies := t.how == "restore" || t.k.mayEnd == byPolicy
+			if t.how == "find" {
+				applies = w.program.findsWay && len(w.holders(t.k)) > 0
+			}
+			return t.k.usable() && w.last.anywhere(t.k, "removed") && applies
 		}},
 	{name: "release-key", weight: 8, takes: seatOfKey, ops: "ReleaseKeys", run: (*world).releaseKey,
 		when: func(w *world, t target) bool {
@@ -328,7 +332,12 @@ func (v *view) anywhere(k *key, state string) bool {
 }
 
 func (w *world) decideDeletion(t target) error {
-	_, err := w.change(t.m, "", "", "sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint)
+	args := []string{"sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint}
+	if t.how == "find" { // the command chooses between the other two ways back
+		args = []string{"keys", "restore", t.slot, t.k.fingerprint}
+	}
+
+	_, err := w.change(t.m, "", "", args...)
 	if err == nil && t.how == "follow" {
 		t.k.end = byPerson
 		t.k.ordered = true

@@ -52,7 +52,8 @@ type program struct {
 
 	records bool // its clients can have a record of each use
 
-	hasSets bool // it has sets of policies
+	hasSets  bool // it has sets of policies
+	findsWay bool // its "keys restore" finds the way to bring a key back
 
 	placeholders bool // it has "keys certify --placeholder"
 
@@ -89,11 +90,17 @@ func loadProgram(path string) (program, error) {
 		clock:     hasClockConstant(path),
 
 		placeholders: knows("keys", "certify", "--placeholder"),
+		findsWay:     knows("keys", "restore", "--escrow"),
 	}, nil
 }
 
 // has reports whether "keyferry keys" has a command. Earlier releases lack some.
-func (p program) has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
+func (p program) has(command string) bool {
+	if p.findsWay && (command == "vanished" || command == "withdraw-destruction") { // they work, but help no longer lists them
+		return true
+	}
+	return strings.Contains(p.keysHelp, "\n  "+command+" ")
+}
 
 // hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
 func (p program) hasSecrets() bool { return p.has("purpose") }
