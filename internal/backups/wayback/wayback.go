@@ -133,23 +133,32 @@ func (f Facts) ambiguous(list []Choice) Choice {
 	return Choice{Way: None, Label: f.Name, Why: fmt.Sprintf("Several keys have the name %s: use one of the fingerprints %s.", f.Name, text.Some(prints, 10))}
 }
 
+// Of returns the way back for a key that is gone. Escrow needs other people, so it is chosen only if no backup is known, also on other nodes.
+func Of(k restore.AbsentKey) Way {
+	switch {
+	case k.Stored != "":
+		return Backup
+	case k.Escrow && k.Backup.File == "":
+		return Escrow
+	}
+	return None
+}
+
 func forAbsent(f Facts, k restore.AbsentKey) Choice {
 	c := Choice{Label: k.Name(), Fingerprint: k.Key.Fingerprint, Absent: &k}
 	happened := fmt.Sprintf("The key %s %s. ", k.Name(), k.Why)
 	stillHeld := f.Held != nil && f.Held.Key.Fingerprint == k.Key.Fingerprint
 
+	c.Way = Of(k)
 	switch {
 	case k.Destruction != nil && k.Destruction.Untouched() && stillHeld:
 		c.Way = Withdraw
 		c.Why = fmt.Sprintf("No node has carried out the order to destroy the key %s. The order is withdrawn, and the key stays.", k.Name())
-	case k.Stored != "":
-		c.Way = Backup
+	case c.Way == Backup:
 		c.Why = happened + "It is restored from a stored backup, which needs the recovery code."
-	case k.Escrow && k.Backup.File == "":
-		c.Way = Escrow
+	case c.Way == Escrow:
 		c.Why = happened + "No stored backup is known to have it. " + fromEscrow
 	default:
-		c.Way = None
 		c.Why = happened + "This node cannot restore it now: " + k.Problem + "."
 	}
 	return c

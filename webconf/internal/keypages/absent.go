@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/backups/wayback"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -37,12 +38,13 @@ func absentKey(c *base.Call) (restore.AbsentKey, bool) {
 
 type absentView struct {
 	restore.AbsentKey
+	Way      wayback.Way
 	Exported []string
 }
 
 // AbsentKeyPage returns the page of a key that no node has. exported has a sentence for each of its recipients.
 func AbsentKeyPage(k restore.AbsentKey, f *base.Form, exported ...string) base.Page {
-	p := base.Page{Name: "absentkey", Title: "Key " + k.Name(), Nav: paths.Keys, Form: f, Data: absentView{k, exported}}
+	p := base.Page{Name: "absentkey", Title: "Key " + k.Name(), Nav: paths.Keys, Form: f, Data: absentView{k, wayback.Of(k), exported}}
 	if k.Destruction != nil {
 		p.Crumbs = []base.Crumb{{Text: "Destroyed keys", Path: paths.DestroyedKeys}}
 	}
@@ -56,7 +58,7 @@ func restoreAbsentKey(c *base.Call) error {
 	switch {
 	case !absent:
 		return c.Done(paths.Key(c.KeyInPath()), "Nothing was restored, because a node has the key.")
-	case k.Stored == "":
+	case wayback.Of(k) != wayback.Backup:
 		f.Fail("", "%s", words.Sentence(k.Problem))
 		return ShowKey(c, f)
 	case k.Destruction != nil && f.Text("destroyed") == "": // the form was shown before somebody ordered the destruction
