@@ -15,6 +15,12 @@ import (
 // fromOtherNodes brings back keys that other nodes still have. It first keeps those that are about to be deleted, because that cannot wait
 // for an approval which the others may need.
 func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choice) error {
+	for _, node := range r.to { // it may be mistyped
+		if !slices.ContainsFunc(choices, func(c wayback.Choice) bool { return slices.Contains(c.Nodes, node) }) {
+			r.Note(fmt.Sprintf("Warning: nothing is copied to %q, because no node with that name waits for these keys.", node))
+		}
+	}
+
 	keep := r.selection(choices, wayback.Keep)
 	copyBack := r.selection(choices, wayback.Copy)
 	if r.dryRun && len(copyBack.Keys) > 0 {
