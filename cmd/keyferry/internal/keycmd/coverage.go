@@ -58,7 +58,7 @@ also as JSON.`,
 			}
 			list, err := api.ListKeys.Call(c.Context(), a.Client(), api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text})
 			return a.Show(list, err, func(row func(...any)) {
-				coverageTable(list, row)
+				coverageTable(list, slotsOnDemand(c.Context(), a), row)
 				sameTable(list, row)
 				deletedTable(list, row)
 				if why {
@@ -97,7 +97,7 @@ func acceptedGaps(ctx context.Context, a *base.App, q api.ListKeysRequest, node 
 	if len(list) > 0 {
 		row("")
 		row("Also missing, but accepted as staying where they are:")
-		coverageTable(list, row)
+		coverageTable(list, slotsOnDemand(ctx, a), row)
 	}
 }
 
@@ -141,7 +141,7 @@ func reasonTable(list []coverage.KeyCoverage, row func(...any)) {
 	}
 }
 
-func coverageTable(list []coverage.KeyCoverage, row func(...any)) {
+func coverageTable(list []coverage.KeyCoverage, slots slotList, row func(...any)) {
 	var nodes []string
 	for _, k := range list {
 		for n := range k.Nodes {
@@ -159,7 +159,7 @@ func coverageTable(list []coverage.KeyCoverage, row func(...any)) {
 	for _, k := range list {
 		cells := []any{k.Slot, cmp.Or(k.Key.Label, k.Key.ID), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint)}
 		for _, n := range nodes {
-			cells = append(cells, base.PresenceWord(k.Nodes[n]))
+			cells = append(cells, slots.presence(&k, n))
 		}
 		row(cells...)
 	}

@@ -22,11 +22,14 @@ func keysShow(a *base.App) *cobra.Command {
 		Use:   "show [SLOT] KEY",
 		Short: "Show a key: its nodes, its newest backup, and its certificates",
 		Args:  cobra.RangeArgs(1, 2),
-		RunE:  base.Call(a, api.GetKey, find, keyTable),
+		RunE: func(c *cobra.Command, args []string) error {
+			table := func(d api.GetKeyResponse, row func(...any)) { keyTable(d, slotsOnDemand(c.Context(), a), row) }
+			return base.Call(a, api.GetKey, find, table)(c, args)
+		},
 	}
 }
 
-func keyTable(d api.GetKeyResponse, row func(...any)) {
+func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	row("Label", base.OrDash(d.Key.Label))
 	row("ID", base.OrDash(d.Key.ID))
 	row("Type", d.TypeWords()+", "+d.Key.Class+" key")
@@ -85,10 +88,10 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	for _, n := range slices.Sorted(maps.Keys(d.Nodes)) {
 		i := slices.IndexFunc(d.Copies, func(c coverage.KeyCopy) bool { return c.Node == n })
 		if i < 0 {
-			row(n, base.PresenceWord(d.Nodes[n]), "-", "-", "-", base.Ago(d.Lacking[n]), d.Reasons[n])
+			row(n, slots.presence(&d.KeyCoverage, n), "-", "-", "-", base.Ago(d.Lacking[n]), d.Reasons[n])
 			continue
 		}
-		row(n, base.PresenceWord(d.Nodes[n]), base.OrDash(d.Copies[i].Label), base.OrDash(d.Copies[i].ID), d.Copies[i].Certificates,
+		row(n, slots.presence(&d.KeyCoverage, n), base.OrDash(d.Copies[i].Label), base.OrDash(d.Copies[i].ID), d.Copies[i].Certificates,
 			base.Ago(d.Copies[i].Since), d.Reasons[n])
 	}
 	if len(d.Unlike)+len(d.Deleted) > 0 {

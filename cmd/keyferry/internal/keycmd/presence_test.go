@@ -1,0 +1,21 @@
+package keycmd
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+func TestAClosedSlotDiffersFromNone(t *testing.T) {
+	slots := slotList(func() []fsm.Slot {
+		return []fsm.Slot{{Label: "ca", Seats: map[string]fsm.Seat{"node1": {Node: "node1"}, "node2": {Node: "node2"}}}, {Label: "web"}}
+	})
+	k := &coverage.KeyCoverage{Slot: "ca", Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.SlotDown, "node3": coverage.SlotDown}}
+
+	for node, want := range map[string]string{"node1": "present", "node2": "slot closed", "node3": "no slot"} {
+		if got := slots.presence(k, node); got != want {
+			t.Errorf("%s: got %q, want %q", node, got, want)
+		}
+	}
+}
