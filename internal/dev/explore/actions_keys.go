@@ -334,6 +334,10 @@ func (v *view) anywhere(k *key, state string) bool {
 func (w *world) decideDeletion(t target) error {
 	args := []string{"sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint}
 	if t.how == "find" { // the command chooses between the other two ways back
+		// Its dry run prints the ways as JSON, so the review of the same operation comes from the other command.
+		if err := w.review(t.m, "", []string{"sync", "restore", "--slot", t.slot, "--key", t.k.fingerprint}); err != nil {
+			return err
+		}
 		args = []string{"keys", "restore", t.slot, t.k.fingerprint}
 	}
 
