@@ -20,10 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	domain   = ".pki.example"
-	patience = 90 * time.Second // for work that a node does in the background
-)
+const domain = ".pki.example"
 
 // hosts are the machines that a world can have. The first has the address 192.0.2.11, the next 192.0.2.12, and so on.
 var hosts = []string{"node1", "node2", "node3", "node4", "node5", "node6", "root", "app", "desk", "nas", "mail", "log"}
@@ -170,12 +167,20 @@ func (m *Machine) succeeded(commands string, r Result) string {
 func (m *Machine) Await(commands, pattern string) {
 	m.w.Helper()
 	var r Result
-	if !repeat(patience, func() bool {
+	if !repeat(m.w.patience(), func() bool {
 		r = m.Try(commands)
 		return !r.Failed && regexp.MustCompile(pattern).MatchString(r.Output)
 	}) {
 		m.w.Fatalf("on %s, these commands never succeed with %q:\n%s\n%s", m.Name, pattern, commands, r.Output)
 	}
+}
+
+// patience is the time for work that a node does in the background. After a failure, that work may never happen.
+func (w *World) patience() time.Duration {
+	if w.Failed() {
+		return 30 * time.Second
+	}
+	return 90 * time.Second
 }
 
 // repeat tries twice a second at most, because each try starts programs.

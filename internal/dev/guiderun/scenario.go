@@ -97,8 +97,15 @@ func (s Scenario) Follow(t *testing.T, p *Page, common []Answer, update bool) {
 			step.Before(w)
 		}
 
-		switch out := s.run(w, step, l, c); {
+		switch out, err := s.run(w, step, l, c); {
+		case err != nil && update: // go on, so that one run shows the writer all faults
+			t.Error(err)
+		case err != nil:
+			t.Fatal(err)
 		case l.Output == nil:
+			if update && out != "" {
+				t.Logf("%s:%d: the page does not show this output:\n%s", p.Path, l.Line, out)
+			}
 		case out == "":
 			t.Errorf("%s:%d: these commands print nothing, so remove the block for their output", p.Path, l.Line)
 		case c.fits(l.Shown(), out):
@@ -120,10 +127,10 @@ func (s Scenario) Follow(t *testing.T, p *Page, common []Answer, update bool) {
 const settling = 10 * time.Second
 
 // run returns the output of a step as the page may show it.
-func (s Scenario) run(w *World, step Step, l Listing, c comparison) string {
+func (s Scenario) run(w *World, step Step, l Listing, c comparison) (string, error) {
 	if step.Skip != "" {
 		w.Logf("line %d does not run: %s", l.Line, step.Skip)
-		return ""
+		return "", nil
 	}
 
 	m := w.On(cmp.Or(step.On, l.machine(), "node1"))
@@ -136,7 +143,7 @@ func (s Scenario) run(w *World, step Step, l Listing, c comparison) string {
 		return r.Failed == step.Fails && regexp.MustCompile(step.Until).MatchString(out)
 	}
 
-	ok := try() || (step.Until != "" && repeat(patience, try))
+	ok := try() || (step.Until != "" && repeat(w.patience(), try))
 	if ok && step.Until != "" && l.Shown() != "" && !c.fits(l.Shown(), out) {
 		repeat(settling, func() bool {
 			ok = try()
@@ -144,13 +151,14 @@ func (s Scenario) run(w *World, step Step, l Listing, c comparison) string {
 		})
 	}
 	if !ok {
-		w.Fatalf("%s:%d: on %s, failed is %t; the step expects %t and %q:\n%s\n%s", w.page.Path, l.Line, m.Name, r.Failed, step.Fails, step.Until, l.Text, out)
+		return "", fmt.Errorf("%s:%d: on %s, failed is %t; the step expects %t and %q:\n%s\n%s",
+			w.page.Path, l.Line, m.Name, r.Failed, step.Fails, step.Until, l.Text, out)
 	}
 
 	for _, name := range step.Also {
 		w.On(name).Type(commands, step.Answers...)
 	}
-	return out
+	return out, nil
 }
 
 // save writes blocks into the page, unless somebody has edited it meanwhile.
