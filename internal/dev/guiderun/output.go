@@ -26,8 +26,10 @@ var varying = []string{
 	`\b[0-9a-f]{4}(?: [0-9a-f]{4}){3,}\b`,                                 // check values
 	`\b[0-9a-f]{8,}\b|\b[0-9A-F]{8,}\b|\b[a-z2-7]{26}\b|\b[A-Z2-7]{26}\b`, // digests, serial numbers and IDs
 	`\b\d+(?:\.\d+)? ?(?:ms|s|seconds?|bytes|[kKMG]i?B)\b|\b\d+m\d+s\b`,   // short durations, and sizes
+	`\bjust now\b|\b\d+ min ago\b|\ba moment\b|\b\d\d:\d\d UTC\b`,
 	`\b(?:entry|process) (\d+)`,
 	`\bonline +(leader|yes)\b`,
+	`^Leader +(node\d)`,
 }
 
 func newComparison(more []string) comparison {
