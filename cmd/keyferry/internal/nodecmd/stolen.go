@@ -2,10 +2,14 @@ package nodecmd
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
 
@@ -15,37 +19,93 @@ func nodeStolen(a *base.App) *cobra.Command {
 		Use:   "stolen",
 		Short: "List the keys of stolen nodes, and mark those that you have dealt with",
 		Long: `List the keys of stolen nodes until you have dealt with them: replaced or revoked them, or they
-are no longer needed. --settle RECORD marks all keys of a node, with --key NAME only one. The
-list shows both names. To declare a node stolen, run "keyferry nodes remove NODE --stolen".`,
+are no longer needed. --settle NODE marks all keys of a node, with --key LABEL only one. Both also
+take the record and the name that -o json prints. To declare a node stolen, run "keyferry nodes
+remove NODE --stolen".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case settle == "" && key != "":
-				return base.UsageError("--key needs --settle RECORD, which names the stolen node")
+				return base.UsageError("--key needs --settle NODE, which names the stolen node")
 			case settle != "":
-				_, err := api.SettleTheft.Call(c.Context(), a.Client(), api.SettleTheftRequest{Record: settle, Key: key})
-				return a.Say(err, "Marked as dealt with.")
+				return a.Say(settleTheft(c.Context(), a, settle, key), "Marked as dealt with.")
 			}
+
 			list, err := api.ListThefts.Call(c.Context(), a.Client(), api.None{})
-			return a.Show(list, err, func(row func(...any)) {
-				row("NODE", "STOLEN", "SLOT", "KEY", "TYPE", "ALSO ON", "DEALT WITH", "NAME", "RECORD")
-				for _, t := range list {
-					for _, k := range t.Held {
-						dealt := "no"
-						if !k.Dealt.IsZero() {
-							dealt = base.Ago(k.Dealt)
-						}
-						name := cmp.Or(k.Key.Label, k.Key.ID)
-						if k.Former {
-							name += " (may be on a removed token)"
-						}
-						row(t.Node, base.Ago(t.Since), k.Slot, name, k.Key.Type, cmp.Or(strings.Join(k.Others, ","), "nowhere"), dealt, k.Name, t.Record)
-					}
-				}
-			})
+			return a.Show(list, err, func(row func(...any)) { theftRows(list, row) })
 		},
 	}
-	c.Flags().StringVar(&settle, "settle", "", "`record` of the stolen node whose keys you have dealt with")
-	c.Flags().StringVar(&key, "key", "", "`name` of a single key")
+	c.Flags().StringVar(&settle, "settle", "", "stolen `node` whose keys you have dealt with")
+	c.Flags().StringVar(&key, "key", "", "`label` of a single key")
 	return c
+}
+
+func theftRows(list []coverage.Theft, row func(...any)) {
+	row("NODE", "STOLEN", "SLOT", "MODE", "KEY", "TYPE", "ALSO ON", "DEALT WITH")
+	for _, t := range list {
+		for _, k := range t.Held {
+			dealt := "no"
+			if !k.Dealt.IsZero() {
+				dealt = base.Ago(k.Dealt)
+			}
+			name := stolenLabel(k)
+			if k.Former {
+				name += " (may be on a removed token)"
+			}
+			row(t.Node, base.Ago(t.Since), k.Slot, base.OrDash(k.Mode), name, k.Key.Type, cmp.Or(strings.Join(k.Others, ","), "nowhere"), dealt)
+		}
+	}
+}
+
+func stolenLabel(k coverage.TheftKey) string { return cmp.Or(k.Key.Label, k.Key.ID) }
+
+func settleTheft(ctx context.Context, a *base.App, node, key string) error {
+	list, err := api.ListThefts.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return err
+	}
+
+	q, err := chooseTheft(list, node, key)
+	if err != nil {
+		return err
+	}
+	_, err = api.SettleTheft.Call(ctx, a.Client(), q)
+	return err
+}
+
+// recordLength is that of a SHA-256 in hexadecimal, and more than that of a node's name.
+const recordLength = 64
+
+// chooseTheft turns the names of a node and a key into those of the API. It passes on those of the API, which the node checks.
+func chooseTheft(list []coverage.Theft, node, key string) (api.SettleTheftRequest, error) {
+	q := api.SettleTheftRequest{Record: node, Key: key}
+	thefts := slices.DeleteFunc(slices.Clone(list), func(t coverage.Theft) bool { return t.Node != node && t.Record != node })
+	switch {
+	case len(thefts) == 0 && len(node) == recordLength:
+		return q, nil
+	case len(thefts) == 0:
+		return q, fmt.Errorf(`no node %q was declared stolen: "keyferry nodes stolen" lists them`, node)
+	case len(thefts) > 1:
+		var records []string
+		for _, t := range thefts {
+			records = append(records, fmt.Sprintf("%s (%s)", t.Record, base.Ago(t.Since)))
+		}
+		return q, fmt.Errorf("several stolen nodes had the name %q: give --settle one of the records %s", node, strings.Join(records, ", "))
+	}
+
+	q.Record = thefts[0].Record
+	var names []string
+	for _, k := range thefts[0].Held {
+		if key != "" && stolenLabel(k) == key {
+			names = append(names, k.Name)
+		}
+	}
+
+	if len(names) > 1 {
+		return q, fmt.Errorf("the stolen node had several keys with the label %q: give --key one of the names %q", key, names)
+	}
+	if len(names) == 1 {
+		q.Key = names[0]
+	}
+	return q, nil
 }
