@@ -1,6 +1,8 @@
 package nodecmd
 
 import (
+	"cmp"
+
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
@@ -42,6 +44,21 @@ func identitiesTable(ids node.Identities, row func(...any)) {
 	}
 }
 
+// newOwnerRows says what is left after "replace-owner". The nodes' certificates are mostly still those of the previous owner.
+func newOwnerRows(ids node.Identities, offline bool, row func(...any)) {
+	owner := cmp.Or(ids.Next, &ids.Owner)
+	row("New owner", owner.Subject)
+	row("SHA-256", owner.Fingerprint)
+
+	if offline {
+		row("Next", `on each node, run "keyferry identity gen-csr", have the request signed, and run "keyferry identity renew --identity FILE"`)
+	} else {
+		row("Next", `the nodes get their certificates automatically; "keyferry identity list" names those that have none yet`)
+	}
+	row("", "import owner.pem again in browsers and programs")
+	row("", `if the cluster has a recovery code, automatic backups wait until you enter it: "keyferry backup code --again"`)
+}
+
 func identReplaceOwner(a *base.App, f *identFlags) *cobra.Command {
 	var file string
 	c := &cobra.Command{
@@ -66,7 +83,7 @@ Automatic backups wait for that, because the code must vouch for the new owner.`
 				return q, err
 			}
 			return q, a.Confirm(f.yes, "The owner of the cluster will be replaced, and all nodes get new certificates. This cannot be cancelled.")
-		}, identitiesTable),
+		}, func(ids node.Identities, row func(...any)) { newOwnerRows(ids, file != "", row) }),
 	}
 	c.Flags().StringVar(&file, "owner", "", "`file` with the certificate of the new owner, if its key is not on a node")
 	return c
