@@ -27,7 +27,7 @@ func HSMCommand(a *base.App) *cobra.Command {
 					row("  token", base.OrDash(t.Serial), base.OrDash(t.Label), use)
 				}
 				for _, b := range m.Abilities {
-					row("  can", b.Name, base.AbilityWord(b), "")
+					row("  can", b.Name, base.AbilityWord(b)) // as the last cell, a long reason does not widen its column
 				}
 			}
 		}),
