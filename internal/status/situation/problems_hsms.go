@@ -88,7 +88,7 @@ func adminOpen(v *Situation, _ Identity) bool { return v.AdminOpen }
 
 // rejoin is the last resort for a node that has lost its identity key.
 func (v *Situation) rejoin() phrase {
-	return phrasef("remove %s from the cluster and let it join again. Read “A replaced HSM” in the guide “When something is wrong” first.", v.thisNode())
+	return phrasef("remove %s from the cluster and let it join again. First read “Replace the HSM of a node” in the guides.", v.thisNode())
 }
 
 var selfTestUnfinished = define(Kind{Code: "self_test_unfinished", severity: Warn, Local: true, visible: slotOpen,
