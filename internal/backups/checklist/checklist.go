@@ -2,6 +2,7 @@
 package checklist
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -155,7 +156,7 @@ func Of(s *fsm.State, running []string) List {
 			item.Summary = "A person has accepted the access that is wider than in the lost cluster."
 		case len(tasks) > 0 || !s.Unfinished():
 			item.State = Dismissed
-			item.Summary = summary
+			item.Summary = cmp.Or(summary, "A person has dismissed it.") // a finished restore has no tasks to summarize
 		}
 
 		l.Items = append(l.Items, item)

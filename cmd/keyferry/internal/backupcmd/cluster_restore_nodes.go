@@ -93,7 +93,8 @@ func (r *guidedRestore) checkOthers(v restoreflow.View) error {
 
 	if len(expected) > 0 {
 		r.Note(fmt.Sprintf(`Let %s join, with "keyferry nodes invite NODE". Each then gets its slots and keys automatically until %s, `+
-			`when this node forgets the codes. Custodians come only once if they wait for that.`, text.And(expected), v.Until.UTC().Format("15:04 UTC")))
+			`when this node forgets the codes. If a slot has custodians, call them after that, so that they need to come only once.`,
+			text.And(expected), v.Until.UTC().Format("15:04 UTC")))
 	}
 	if len(alone) > 0 {
 		r.Note(fmt.Sprintf(`For %s, run this command with --node all, or on each node after it has joined.`, text.And(alone)))
