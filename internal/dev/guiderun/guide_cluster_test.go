@@ -32,7 +32,7 @@ func init() {
 			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
 				keyferry keys crl enable IssuingCA issuing-2026
 				keyferry keys crl sign IssuingCA issuing-2026
-				keyferry keys crl download IssuingCA issuing-2026 --file issuing.crl`)
+				keyferry keys crl show IssuingCA issuing-2026 --file issuing.crl`)
 			w.On("node2").PowerOff()
 			w.On("node3").PowerOff()
 		}},

@@ -122,12 +122,17 @@ func TestClientScriptsDecide(t *testing.T) {
 	})
 }
 
-func decide(t *testing.T, dir string, decisions []decision) {
+// standIns returns a directory in which standIn has the names of the system's programs.
+func standIns(t *testing.T) string {
 	bin := t.TempDir()
 	// A shell writes it, so that our own forks cause no ETXTBSY.
 	run(t, bin, "sh", "-c", `printf %s "$0" >systemctl; chmod +x systemctl; for name; do ln -s systemctl "$name"; done`,
 		standIn, "deb-systemd-invoke", "deb-systemd-helper", "runuser", "install", "getent", "stat")
+	return bin
+}
 
+func decide(t *testing.T, dir string, decisions []decision) {
+	bin := standIns(t)
 	for _, d := range decisions {
 		for _, c := range []struct{ caller, scripts, invoke string }{{"dpkg", d.event.dpkg, "deb-systemd-invoke"}, {"rpm", d.event.rpm, "systemctl"}} {
 			if c.scripts == "" {
