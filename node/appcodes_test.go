@@ -155,6 +155,9 @@ func TestDeliverFiles(t *testing.T) {
 	if content(auto) == "" {
 		t.Error("the file of a generated slot is gone when the daemon is")
 	}
+	if _, err := os.Lstat(hand); !os.IsNotExist(err) {
+		t.Errorf("the file of a manual slot outlives the daemon: %v", err)
+	}
 	a.member(t, open(t, a.cfg))
 	nodetest.Eventually(t, "the generated slot is open again", func() bool { _, open := a.Slots.Opened("auto"); return open })
 	has("a code that people hold is not there after a start", hand, "")

@@ -438,6 +438,7 @@ func (m *Member) close() {
 	m.Cluster.Close() // a leader hands over while the link is still there
 	m.link.Close()
 	m.tasks.Wait()
+	m.Apps.StopDelivery(m.Slots.Reopening())
 	m.Signing.Stop()
 }
 

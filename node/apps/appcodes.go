@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -28,6 +29,7 @@ type CodeFile struct {
 // delivery holds the result of the last delivery of codes.
 type delivery struct {
 	running sync.Mutex // one at a time
+	stopped bool       // the daemon is stopping; guarded by running
 
 	mu       sync.Mutex
 	problems map[string]string // by path; for the directory, why files cannot be removed
@@ -67,6 +69,10 @@ var ErrSlotClosed = errors.New("the slot is not active")
 func (a *Apps) deliver(ctx context.Context) {
 	a.delivery.running.Lock()
 	defer a.delivery.running.Unlock()
+	if a.delivery.stopped {
+		return
+	}
+
 	a.delivery.mu.Lock()
 	before := a.delivery.problems
 	a.delivery.mu.Unlock()
@@ -121,6 +127,28 @@ func (a *Apps) deliver(ctx context.Context) {
 	a.delivery.mu.Lock()
 	a.delivery.problems = problems
 	a.delivery.mu.Unlock()
+}
+
+// StopDelivery removes the code files when the daemon stops, because that closes their slots. Only the files of the slots in
+// reopening stay. No file is written afterwards.
+func (a *Apps) StopDelivery(reopening []string) {
+	a.delivery.running.Lock()
+	defer a.delivery.running.Unlock()
+	if a.delivery.stopped {
+		return
+	}
+	a.delivery.stopped = true
+
+	removed, err := a.codes.Sweep(func(app, file string) bool {
+		return slices.ContainsFunc(reopening, func(label string) bool { return filepath.Base(a.codes.Path(app, label)) == file })
+	})
+	for _, path := range removed {
+		a.h.Log.Info("the file with a code was removed", "path", path)
+	}
+
+	if err != nil {
+		a.h.Log.Error("files with codes cannot be removed", "directory", a.codes.Dir, "error", err)
+	}
 }
 
 // deliverFile writes the code of a slot to a file. A write is audited; finding the file up to date is not.

@@ -34,8 +34,26 @@ func (s *table) Comes(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
-	return t != nil && t.rec.opensAutomatically() && !t.open && !t.rec.Refused && !t.rec.Leaving
+	return t != nil && !t.open && t.rec.reopens()
 }
+
+// Reopening lists the slots that open automatically at the next start of the daemon.
+func (s *table) Reopening() (labels []string) {
+	if !s.h.Removed().IsZero() {
+		return nil
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for label, t := range s.seats {
+		if t.rec.reopens() {
+			labels = append(labels, label)
+		}
+	}
+	return labels
+}
+
+func (r seatRecord) reopens() bool { return r.opensAutomatically() && !r.Refused && !r.Leaving }
 
 // Code returns the code of an open slot from its module. The caller clears it.
 func (s *table) Code(label string) ([]byte, error) {
