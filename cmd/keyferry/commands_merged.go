@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -146,10 +147,34 @@ func handOver(root *cobra.Command, args []string) {
 
 	for _, m := range merges {
 		old, listed := m.commands(root)
-		if listed == called && slices.ContainsFunc(rest, m.isSelector) {
+		selector := slices.IndexFunc(rest, m.isSelector)
+		if listed == called && selector >= 0 {
+			given, _, _ := strings.Cut(rest[selector], "=")
+			old.SetFlagErrorFunc(explainConflict(listed, given))
 			m.replace(old, listed)
 			return
 		}
+	}
+}
+
+// explainConflict words the error for a flag that the listed command has, but not for the job that selector has chosen.
+func explainConflict(listed *cobra.Command, selector string) func(*cobra.Command, error) error {
+	return func(c *cobra.Command, err error) error {
+		unknown, ok := errors.AsType[*pflag.NotExistError](err)
+		if !ok {
+			return flagError(c, err)
+		}
+
+		flag := listed.Flags().Lookup(unknown.GetSpecifiedName())
+		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
+			flag = listed.Flags().ShorthandLookup(letters[:1])
+		}
+
+		if flag == nil {
+			return flagError(c, err)
+		}
+		return base.UsageError("--%s and %s do not go together. Leave out one of them. Usage: %s %s",
+			flag.Name, selector, c.Parent().CommandPath(), c.Use)
 	}
 }
 

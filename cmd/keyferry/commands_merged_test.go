@@ -63,10 +63,34 @@ func TestFlagsChooseTheMergedJob(t *testing.T) {
 		"domains spare root --socket --remove": "give --remove without a value",
 		"keys exports --recipient kms":         `--recipient is only for "keyferry keys exports SLOT [--recipient NAME] --close"`,
 		"keys prepare-import --end":            "Usage: keyferry keys prepare-import SLOT --end",
-		"slots rotate-code ca --days 9 --all":  "unknown flag: --all",
+		"slots rotate-code ca --days 9 --all":  "--all and --days do not go together",
+		"slots rotate-code ca --days=9 --nope": "unknown flag: --nope",
 	} {
 		if _, _, err := parse(strings.Fields(line)...); base.ExitStatus(err) != base.ExitUsage || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+// Help lists the flags of both jobs, so none of them may be called unknown.
+func TestFlagsOfTheOtherJobAreExplained(t *testing.T) {
+	t.Parallel()
+	root := newApp(nil, io.Discard, io.Discard).root()
+	for _, m := range merges {
+		old, listed := m.commands(root)
+		for _, selector := range m.by {
+			listed.Flags().VisitAll(func(f *pflag.Flag) {
+				if f.Name == m.by[0] || old.Flag(f.Name) != nil {
+					return
+				}
+
+				line := append(strings.Fields(listed.CommandPath())[1:], "--"+f.Name+"=1", "--"+selector+"=1")
+				want := "--" + f.Name + " and --" + selector + " do not go together"
+				_, _, err := parse(line...)
+				if base.ExitStatus(err) != base.ExitUsage || !strings.Contains(err.Error(), want) {
+					t.Errorf("%s: %v", line, err)
+				}
+			})
 		}
 	}
 }
