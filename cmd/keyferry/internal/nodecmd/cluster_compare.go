@@ -60,7 +60,7 @@ func splitRows(s *recovery.Split, row func(...any)) {
 	row("")
 	row(fmt.Sprintf("Only on %s: %s by people and programs", side, words.Plural(len(s.Changes)+s.More, "change")))
 	for _, e := range s.Changes {
-		row("  "+e.Time.UTC().Format(time.RFC3339), e.Actor, e.Act, e.Object, e.Detail)
+		row("  "+e.Time.UTC().Format(time.RFC3339), e.Actor, words.ActWord(e.Act), words.PlainPolicy(e.Object), words.Detail(e.Act, e.Detail))
 	}
 	if s.More > 0 {
 		row(fmt.Sprintf("  and %d more: see \"keyferry audit\"", s.More))
