@@ -30,7 +30,7 @@ For several nodes, one ID covers all, and is checked before the first of them re
 			l, err := api.RemoveSlot.Call(c.Context(), a.Client(), api.RemoveSlotRequest{SlotRef: base.SlotRef(args), Confirm: yes})
 			return a.Show(l, base.SuggestFlag(err, "confirm", "--yes"), func(row func(...any)) { // only an older node refuses without an ID
 				row("Slot", l.Slot+" was removed from "+l.Node)
-				row("Token", fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, base.Count(l.Keys, "key")))
+				row("Token", tokenLeft(l))
 				row("", l.WayBack())
 				if memory := l.Memory(); memory != "" {
 					row("", memory)
@@ -49,6 +49,14 @@ For several nodes, one ID covers all, and is checked before the first of them re
 		}
 		return confirmRemovals(ctx, a, slot, nodes)
 	})
+}
+
+// tokenLeft says what becomes of the token. The number of its keys is only known if the node has listed them.
+func tokenLeft(l slots.Leaving) string {
+	if !l.Listed {
+		return fmt.Sprintf("%s in module %s was not changed. It is not known which keys are on it.", l.Serial, l.Module)
+	}
+	return fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, base.Count(l.Keys, "key"))
 }
 
 // confirmRemovals refuses a script before the first of several nodes removes a slot. Otherwise only the last node would refuse, because

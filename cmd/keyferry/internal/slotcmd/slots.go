@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -23,7 +25,7 @@ func SlotsCommand(a *base.App) *cobra.Command {
 			for _, s := range list.Slots {
 				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
 					seat := s.Seats[name]
-					row(s.Label, name, base.TokenMode(seat), base.SlotStateWord(seat.State), base.Ago(seat.Since), tokenNote(seat))
+					row(s.Label, name, base.TokenMode(seat), base.SlotStateWord(seat.State), base.Ago(stateSince(seat)), tokenNote(seat))
 				}
 				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
 					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
@@ -62,4 +64,13 @@ func slotRows(v slots.View, row func(...any)) {
 	} else if v.Waits {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s %s", v.Node, v.Label, v.Node))
 	}
+}
+
+// stateSince returns when a token entered its state. After a power cut, the cluster may never have seen it closed, so the last
+// activation counts.
+func stateSince(seat fsm.Seat) time.Time {
+	if seat.State == fsm.Active && seat.Opened.After(seat.Since) {
+		return seat.Opened
+	}
+	return seat.Since
 }

@@ -1,0 +1,31 @@
+package slotcmd
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+func TestKeysThatWereNotListedAreNotCounted(t *testing.T) {
+	for listed, want := range map[bool]string{true: "with 0 keys", false: "not known which keys"} {
+		if got := tokenLeft(slots.Leaving{Listed: listed}); !strings.Contains(got, want) {
+			t.Errorf("listed %t: %s", listed, got)
+		}
+	}
+}
+
+func TestActiveSinceTheLastActivation(t *testing.T) {
+	seat := fsm.Seat{State: fsm.Active, Since: time.Unix(100, 0)}
+	seat.Opened = time.Unix(200, 0)
+	if got := stateSince(seat); !got.Equal(seat.Opened) {
+		t.Errorf("active since %s", got)
+	}
+
+	seat.State = fsm.Down
+	if got := stateSince(seat); !got.Equal(seat.Since) {
+		t.Errorf("closed since %s", got)
+	}
+}
