@@ -47,4 +47,9 @@ func TestClosedSlotWithoutToken(t *testing.T) {
 	if p := v.closedProblem([]slotSeat{{"ca", seat}}); !strings.HasPrefix(p.Remedy, "The HSM of node2 did not show") {
 		t.Error(p.Remedy)
 	}
+
+	p := v.closedProblem([]slotSeat{{"Web TLS", seat}})
+	if !strings.Contains(p.Text, "waiting for its HSM and") || !strings.Contains(p.Remedy, "slots activate 'Web TLS' --node all") {
+		t.Error(p.Text, p.Remedy)
+	}
 }

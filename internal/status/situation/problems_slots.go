@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -184,7 +185,11 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
 		awaited = ": waiting for its authentication code"
-		p = p.addRemedy("%s until somebody enters the %s under Slots or with keyferry slots activate LABEL --node all.", effect, inflect(n, "code", "codes"))
+		if !slices.ContainsFunc(seats, func(s slotSeat) bool { return !v.tokenAbsent(s) }) {
+			awaited = ": waiting for its HSM and its authentication code"
+		}
+		p = p.addRemedy("%s until somebody enters the %s under Slots or with keyferry slots activate %s --node all.",
+			effect, inflect(n, "code", "codes"), inflect(n, text.ShellWord(first.Label), "SLOT"))
 	}
 
 	if names := v.waitingApps(seats); len(names) > 0 {
