@@ -270,7 +270,8 @@ func (c *comparison) listGivenUp(act *fsm.BeginAct) {
 		c.add(Final, "Cluster "+c.Before.Cluster.Name, "Ends, with its accounts, settings and recovery code. Its data and audit log are set aside in the data directory.")
 		c.add(Next, here, "Starts as a new node, which can restore, join or create a cluster. No token is deleted, and it uses its admin token again.")
 		if len(c.Before.Slots) > 0 {
-			c.add(Next, "The empty slots are removed", "A new slot with the same label takes back a token in generated mode. "+
+			c.add(Next, "The empty slots are removed", "Their tokens stay in the HSM. "+
+				"If a token was in generated mode, this node uses it again when you create a slot with the old slot's label. "+
 				"Delete the other tokens with the tool of the HSM if you need their labels.")
 		}
 	default:

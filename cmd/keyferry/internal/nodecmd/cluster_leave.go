@@ -63,7 +63,8 @@ starts as a new one, which can restore, join or create a cluster. No token is de
 func awaitNewNode(ctx context.Context, a *base.App, before api.Status) error {
 	fmt.Fprintf(a.Out, "%s has left cluster %q, whose data is set aside in the data directory.\n", before.Node, before.Cluster.Name)
 	if before.Slots.Total > 0 {
-		fmt.Fprintln(a.Out, "The empty tokens of its slots stay in the HSM. A new slot with the same label takes back a token in generated mode.")
+		fmt.Fprintln(a.Out, "The empty tokens of its slots stay in the HSM.")
+		fmt.Fprintln(a.Out, "If a token was in generated mode, this node uses it again when you create a slot with the old slot's label.")
 		fmt.Fprintln(a.Out, "Delete the other tokens with the tool of the HSM if you need their labels.")
 	}
 
