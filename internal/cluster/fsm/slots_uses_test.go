@@ -19,6 +19,7 @@ const slotRules = `
 	escrows   escrow.create escrow.master
 
 	decides   slot.partition slot.isolate slot.wrapping-key policy.set policy.remove seat.admit seat.level slot.set-mode custody.request slot.rotation export.open export.close
+	decides   policy.adopt-set policy.leave-set
 	recovers  escrow.recover
 	opens     custody.ask-card slot.activate slot.deactivate slot.share slot.prepare slot.rotate slot.try-code
 	follows   key.destroy-here key.seal key.protect key.freeze key.freeze-here data.take certs.take certs.obey seat.put
