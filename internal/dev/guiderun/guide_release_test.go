@@ -1,5 +1,7 @@
 package guiderun
 
+import "time"
+
 const (
 	noRelease = "a release takes long to build, and needs the network; make test-release builds and tries one"
 	noUnits   = "the machines have only the user root, and no systemd"
@@ -20,12 +22,14 @@ func signDownload(w *World) {
 		$gpg --armor --export >keyferry-key.asc`)
 }
 
-// asContainer runs the entry point of the demo's image in the place of the container, and returns when the demo has started.
+// asContainer runs the entry point of the demo's image in the place of the container. Its examples take longer than a command may.
 func asContainer(w *World) {
+	desk := w.On("desk")
+	desk.Must("keyferry demo --container --story --dir=/demo >demo.log 2>&1 & demo=$!")
+	repeat(5*time.Minute, func() bool { return !desk.Try("grep -q Ctrl-C demo.log || test ! -e /proc/$demo").Failed })
+
 	w.Means("docker load -i keyferry-demo_1.2.0_image_amd64.tar", ": the machine has the programs of the image")
-	w.Means("docker run --rm -p 127.0.0.1:8440-8442:8440-8442 keyferry-demo:1.2.0",
-		`keyferry demo --container --story --dir=/demo >demo.log 2>&1 &
-		until grep -q Ctrl-C demo.log || ! kill -0 $!; do sleep 0.2; done; cat demo.log`)
+	w.Means("docker run --rm -p 127.0.0.1:8440-8442:8440-8442 keyferry-demo:1.2.0", "cat demo.log")
 	w.Means("docker exec -it CONTAINER sh", ": this is its shell")
 }
 

@@ -6,7 +6,7 @@ const useSoftHSM = "export SOFTHSM2_CONF=/etc/keyferry/softhsm2.conf; "
 func deleteTokens(w *World) {
 	node1 := w.On("node1")
 	node1.Must("keyferry keys create IssuingCA ocsp-2026; keyferry wait IssuingCA issuing-2026 ocsp-2026 --nodes 3; keyferry backup create")
-	w.Means("keyferry-example-pki-node1-20270103T020000Z.tar", w.find(node1.Must("ls /mnt/nas/keyferry"), `\S+-node1-\w+\.tar`, 0))
+	w.Means("keyferry-example-pki-node1-20270103T065502Z.tar", w.find(node1.Must("ls /mnt/nas/keyferry"), `\S+-node1-\w+\.tar`, 0))
 
 	for _, name := range threeNodes {
 		w.On(name).Must(useSoftHSM + "systemctl stop keyferry; softhsm2-util --delete-token --token IssuingCA")
@@ -22,7 +22,7 @@ func deleteRootCertificate(w *World) {
 }
 
 func init() {
-	scenarios["restore-keys"] = Scenario{Start: backedUpPKI, Steps: []Step{
+	scenarios["restore-keys"] = Scenario{Start: backedUpPKI, Varies: newestBackup, Steps: []Step{
 		{Block: "keys list IssuingCA", Until: "removed", Before: func(w *World) {
 			w.On("node2").Type("keyferry keys remove IssuingCA issuing-2026 --confirm issuing-2026")
 		}},

@@ -59,7 +59,7 @@ func TestScenariosFitTheirGuides(t *testing.T) {
 			t.Error(err)
 		}
 		for _, l := range p.Listings {
-			if l.Output != nil && l.Shown() == "" {
+			if l.Output != nil && strings.Trim(l.Shown(), ellipsis+" \n") == "" {
 				t.Errorf("%s:%d: this block is empty: run make guides GUIDE=%s UPDATE=1", p.Path, l.Output.Line, name)
 			}
 		}

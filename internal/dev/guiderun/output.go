@@ -23,6 +23,7 @@ var varying = []string{
 	`\b[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){7,}\b`, // fingerprints
 	`AAAA[\w+/]{20,}=*|SHA256:[\w+/]{43}`,       // keys of SSH
 	`\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?Z?)?|\d{8}T\d{6}Z|\b\d\d:\d\d:\d\d\b`,
+	`\bjust now\b|\b\d+ (?:s|min) ago\b|\ba moment\b|\b\d\d:\d\d UTC\b`,
 	`\b[0-9a-f]{4}(?: [0-9a-f]{4}){3,}\b`,                                 // check values
 	`\b[0-9a-f]{8,}\b|\b[0-9A-F]{8,}\b|\b[a-z2-7]{26}\b|\b[A-Z2-7]{26}\b`, // digests, serial numbers and IDs
 	`\b\d+(?:\.\d+)? ?(?:ms|s|seconds?|bytes|[kKMG]i?B)\b|\b\d+m\d+s\b`,   // short durations, and sizes
@@ -108,7 +109,7 @@ func (c comparison) updated(shown, out string) string {
 	var from pair
 	for _, to := range c.common(old, real) {
 		lines = append(lines, between(old[from.old:to.old], real[from.real:to.real])...)
-		if strings.Contains(old[to.old], ellipsis) {
+		if strings.Contains(old[to.old], ellipsis) && c.steady(old[to.old]) != c.steady(real[to.real]) {
 			lines = append(lines, old[to.old])
 		} else {
 			lines = append(lines, real[to.real]) // so that the columns of a table agree
@@ -145,6 +146,7 @@ func (c comparison) common(old, real []string) []pair {
 }
 
 // between replaces old lines that no longer fit. Where they were shortened, as many real lines stay before and after the gap.
+// If lines between two gaps no longer fit, their place is not known, so all real lines stay, and the writer shortens them again.
 func between(old, real []string) []string {
 	head := slices.IndexFunc(old, isGap)
 	if head < 0 {
@@ -155,7 +157,7 @@ func between(old, real []string) []string {
 	for !isGap(old[len(old)-1-tail]) {
 		tail++
 	}
-	if head+tail >= len(real) {
+	if head+tail >= len(real) || head+1+tail < len(old) {
 		return real
 	}
 	return slices.Concat(real[:head], old[head:head+1], real[len(real)-tail:])

@@ -14,6 +14,9 @@ func TestUpdated(t *testing.T) {
 		{"gaps that fit", "a…\n…\nd\n", "ab\nb\nc\nd\n", "a…\n…\nd\n"},
 		{"a change beside a gap", "a\nb\n…\ne\n", "a\nB\nc\nd\ne\n", "a\nB\n…\ne\n"},
 		{"a change between gaps", "a\n…\nc\nd\n…\n", "a\nb\nc\nD\ne\nf\n", "a\n…\nc\nD\n…\n"},
+		{"a change of all between gaps", "…\nb\n…\n", "a\nB\nc\n", "a\nB\nc\n"},
+		{"a cut code in a wider table", "a  kfn_AB…\n", "a    kfn_CD…\nbcd  e\n", "a    kfn_CD…\nbcd  e\n"},
+		{"other ages", "just now\n", "18 s ago\n", "just now\n"},
 	} {
 		c := newComparison(nil)
 		got := c.updated(test.shown, test.out)
