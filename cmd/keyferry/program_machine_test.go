@@ -62,6 +62,7 @@ func (m *machine) block(t *testing.T, with string) string {
 	}
 	for i, block := range strings.Split(string(guide)+string(settings), "```") {
 		if i%2 == 1 && strings.Contains(block, with) {
+			_, block, _ = strings.Cut(block, "\n") // the first line names the language
 			return strings.NewReplacer("/usr/lib/keyferry/keyferry-pkcs11.so", m.Module, "/etc/keyferry-pin", m.file("pin")).Replace(block)
 		}
 	}

@@ -289,7 +289,7 @@ func (n *companyNode) deploy(lineage string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.shell("RENEWED_LINEAGE=" + lineage + "\n" + strings.NewReplacer("/etc/keyferry", ".", "-g keyferry", "-g "+me.Gid).Replace(n.fromGuide("sh")))
+	n.shell("RENEWED_LINEAGE=" + lineage + "\n" + strings.NewReplacer("/etc/keyferry", ".", "-g keyferry", "-g "+me.Gid).Replace(n.fromGuide("bash")))
 }
 
 func (n *companyNode) pair(certificate, key string) tls.Certificate {

@@ -11,7 +11,8 @@ import (
 var secrets = []string{
 	`\bkf[a-z]_([\w-]+…?)`,
 	`\b[A-Z0-9]{4,6}(?:-[A-Z0-9]{4,6}){3,}\b`,
-	`(?m)^ *(?:Setup code|Invitation code|Temporary password|PIN):?  +(\S+)`,
+	`(?m)^ *(?:Setup code|Invitation code|Temporary password):?  +(\S+)`,
+	`(?m)^PIN: +([A-Z2-7]{26})$`,
 }
 
 // longestSecret is the length at which a code in a page is cut off.

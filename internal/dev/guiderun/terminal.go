@@ -146,9 +146,11 @@ func (term *Terminal) run(commands, line string, typist Typist) Result {
 	}
 }
 
-// render returns what stays on the screen: a progress line is overwritten after a carriage return.
+var color = regexp.MustCompile(`\x1b\[[\d;]*m`)
+
+// render returns what stays on the screen, without colors: a progress line is overwritten after a carriage return.
 func render(raw []byte) string {
-	lines := strings.Split(string(raw), "\n")
+	lines := strings.Split(color.ReplaceAllString(string(raw), ""), "\n")
 	for i, line := range lines {
 		if i < len(lines)-1 {
 			line = strings.TrimRight(line, "\r")

@@ -195,7 +195,7 @@ func logInFromOutside(t *testing.T, image ociImage, welcome string) {
 // signInAPod runs the commands of the documented manifest in the client's image, and a program beside them in the demo's.
 func signInAPod(t *testing.T, demo runningContainer) {
 	var commands [][]string
-	for _, found := range regexp.MustCompile(`command: (\[.*\])`).FindAllStringSubmatch(read(t, "docs/reference/program-settings.md"), -1) {
+	for _, found := range regexp.MustCompile(`command: (\[.*\])`).FindAllStringSubmatch(read(t, "docs/guides/pkcs11-replicas.md"), -1) {
 		var args []string
 		must(t, json.Unmarshal([]byte(found[1]), &args))
 		commands = append(commands, args)

@@ -43,8 +43,9 @@ the code.`,
 			}
 
 			q := api.PutApplicationRequest{ApplicationRef: appRef(args), App: app, OnlyNew: base.OnlyIfNew(c)}
-			return a.Ensure(c, func() (*base.Existing, error) { return existingApplication(c.Context(), a, app) },
-				func() error { return changeApp(c.Context(), a, api.PutApplication, q, args[0], app) })
+			return a.Ensure(c, func() (*base.Existing, error) { return existingApplication(c.Context(), a, app) }, func() error {
+				return a.Say(changeApp(c.Context(), a, api.PutApplication, q, app.Name, app), "The application "+app.Name+" is saved.")
+			})
 		},
 	}
 	f := c.Flags()
