@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -196,23 +197,35 @@ func repeat(limit time.Duration, ok func() bool) bool {
 // Listen opens a TCP port of the machine for a server in the test.
 func (m *Machine) Listen(port int) net.Listener {
 	m.w.Helper()
+	return openIn(m, func() (net.Listener, error) { return net.Listen("tcp4", fmt.Sprint(":", port)) })
+}
+
+// Dial connects the test to a TCP port on the machine's loopback address.
+func (m *Machine) Dial(port int) net.Conn {
+	m.w.Helper()
+	return openIn(m, func() (net.Conn, error) { return net.Dial("tcp4", fmt.Sprint("127.0.0.1:", port)) })
+}
+
+// openIn opens a socket in the network of the machine, until the test ends.
+func openIn[Socket io.Closer](m *Machine, open func() (Socket, error)) Socket {
+	m.w.Helper()
 	network, err := os.Open(filepath.Join("/proc", m.pid(), "ns/net"))
 	m.w.check(err)
 	defer network.Close()
 
-	var l net.Listener
+	var socket Socket
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so that no other goroutine gets this thread
 		err := unix.Setns(int(network.Fd()), unix.CLONE_NEWNET)
 		if err == nil {
-			l, err = net.Listen("tcp4", fmt.Sprint(":", port))
+			socket, err = open()
 		}
 		done <- err
 	}()
 	m.w.check(<-done)
-	m.w.Cleanup(func() { l.Close() })
-	return l
+	m.w.Cleanup(func() { socket.Close() })
+	return socket
 }
 
 // ActAs makes the following commands on the machine use an API token of the account, through node1. "" returns to the local socket.
