@@ -237,7 +237,7 @@ explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on rea
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
 guides: deps-demo $(if $(PROGRAM),,build) ## Checks: follow the guides on real daemons, and compare the output that they show; UPDATE=1 writes it; GUIDE names some; PROGRAM is another keyferry
-	@.ci/install iproute2 jq curl default-jdk-headless nginx-light libengine-pkcs11-openssl osslsigncode rsyslog rsyslog-gnutls
+	@.ci/install iproute2 jq curl default-jdk-headless nginx-light libengine-pkcs11-openssl osslsigncode rsyslog rsyslog-gnutls libnss3-tools pcscd vsmartcard-vpcd
 	KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_GUIDES='$(GUIDE)' \
 		$(GO) test -vet=off -run '^TestGuides$$' -count=1 -v -parallel $(PARALLEL) -timeout 1h ./internal/dev/guiderun $(if $(UPDATE),-update)
 

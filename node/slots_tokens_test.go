@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -84,6 +85,28 @@ func TestSharedSerials(t *testing.T) {
 		if v.Problem != "" || (v.Use == modules.UseSlot && v.Slot != v.Label) || v.Use == modules.UseNone {
 			t.Errorf("the overview has %+v", v)
 		}
+	}
+}
+
+// The review of a dry run is the one that the real call accepts, also if the token has another label than its slot, as smart cards do.
+func TestReviewOfATokenWithAnotherLabel(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	made, err := m.node.modules[0].InitToken(t.Context(), "SmartCard-HSM", []byte("officer-0123456789"), []byte(manualCode))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	create := func(gate review.Gate) error {
+		return m.Slots.Create(gate.Guard(t.Context()), console, slots.NewSlot{Label: "ca", Serial: made.Serial, Mode: fsm.Manual, Code: []byte(manualCode)})
+	}
+
+	r, stopped := review.Of(create(review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}))
+	if !stopped || r.Action != "slot.create" {
+		t.Fatalf("the dry run stops: %t, with %+v", stopped, r)
+	}
+	if err := create(review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, Seen: r.Digest}); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -43,7 +44,12 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fs
 
 		reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
 			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
-		if err := s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) }); err != nil {
+		err = s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
+
+		// A dry run restarts nothing. It goes on with a token that has another label, or nobody could ever confirm its review.
+		_, dryRun := review.Of(err)
+		_, unseen := info.Find(n.Serial, "")
+		if err != nil && (!dryRun || unseen != nil) {
 			return t, err
 		}
 	}

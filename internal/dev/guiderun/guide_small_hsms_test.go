@@ -138,7 +138,8 @@ func init() {
 		{Block: "systemctl restart", Also: []string{"node2"}, Before: devices.moveToNodes},
 		{Block: "hsm list", Until: "(?s)DENK0200570.*DENK0200571", Before: func(w *World) { awaitNodes(w, "node1", "node2") }},
 		{Block: "--module opensc", After: func(w *World) {
-			w.On("node2").Type("keyferry slots create ca --module opensc --mode stored --open-alone --sync automatic --send-keys --serial " + devices.second.Serial)
+			const create = "keyferry slots create ca --module opensc --mode stored --open-alone --sync automatic --send-keys --serial "
+			w.On("node2").Type(create + devices.second.Serial)
 			w.On("node1").Await("keyferry slots wrapping-key ca", `sc-hsm:\w+`)
 		}},
 		{Block: "slots wrapping-key"},

@@ -29,6 +29,9 @@ func keysShow(a *base.App) *cobra.Command {
 	}
 }
 
+// mayLeave also holds on a SmartCard-HSM, which wraps keys whatever their attribute says.
+func mayLeave(c coverage.KeyCopy) bool { return c.Extractable || c.Obstacle == "" }
+
 func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	row("Label", base.OrDash(d.Key.Label))
 	row("ID", base.OrDash(d.Key.ID))
@@ -41,6 +44,8 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	backupRows(d.BackedUp.Key, row)
 	if d.Sealing != "" {
 		row("Non-extractable", "not yet: "+d.Sealing)
+	} else if len(d.Copies) > 0 && !slices.ContainsFunc(d.Copies, mayLeave) {
+		row("Non-extractable", "yes")
 	}
 	if ordered := words.SealOrdered(d.SealOrder); ordered != "" {
 		row("Ordered", ordered)
