@@ -20,22 +20,7 @@ func SlotsCommand(a *base.App) *cobra.Command {
 		Use:   "slots",
 		Short: "List slots; show, create, activate, deactivate and remove them",
 		Args:  cobra.NoArgs,
-		RunE: base.Call(a, api.ListSlots, nil, func(list api.ListSlotsResponse, row func(...any)) {
-			row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
-			for _, s := range list.Slots {
-				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
-					seat := s.Seats[name]
-					row(s.Label, name, base.TokenMode(seat), base.SlotStateWord(seat.State), base.Ago(stateSince(seat)), tokenNote(seat))
-				}
-				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
-					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
-				}
-			}
-			if len(list.Removed) > 0 {
-				row()
-				removedRows("REMOVED", list.Removed, row)
-			}
-		}),
+		RunE:  listSlots(a),
 	}
 	c.AddCommand(slotShow(a), slotCreate(a), slotForget(a), slotAdmit(a), slotLevel(a), slotUses(a), slotIsolation(a), slotWrappingKey(a), slotSync(a),
 		slotActivate(a), slotContribute(a), slotCustody(a), CodesCommand(a), slotRotate(a), slotTry(a), slotRestoreCode(a), slotRotation(a), slotRemove(a))
@@ -46,6 +31,49 @@ func SlotsCommand(a *base.App) *cobra.Command {
 		mindOtherNodes(a, verb)
 	}
 	return c
+}
+
+func listSlots(a *base.App) base.RunFunc {
+	return func(c *cobra.Command, args []string) error {
+		return base.Call(a, api.ListSlots, nil, func(list api.ListSlotsResponse, row func(...any)) {
+			status, err := a.MemberStatus(c.Context())
+			if err != nil {
+				slotTable(list, nil, row)
+				row()
+				row("These states were reported last. It is not known which nodes are online: " + err.Error())
+				return
+			}
+			slotTable(list, status.Nodes, row)
+		})(c, args)
+	}
+}
+
+// slotTable lists the tokens of all slots. What an offline node reported last may no longer hold, so it is left out.
+func slotTable(list api.ListSlotsResponse, nodes []api.NodeStatus, row func(...any)) {
+	offline := map[string]bool{}
+	for _, n := range nodes {
+		offline[n.Name] = !n.Answers
+	}
+
+	row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
+	for _, s := range list.Slots {
+		for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
+			seat := s.Seats[name]
+			since := "-"
+			if !offline[name] {
+				since = base.Ago(stateSince(seat))
+			}
+			row(s.Label, name, base.TokenMode(seat), base.TokenState(seat, !offline[name]), since, tokenNote(seat))
+		}
+		if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
+			row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
+		}
+	}
+
+	if len(list.Removed) > 0 {
+		row()
+		removedRows("REMOVED", list.Removed, row)
+	}
 }
 
 // showSlot prints what became of a slot.
