@@ -40,6 +40,7 @@ func TestPeople(t *testing.T) {
 			t.Errorf("%q: %d %s", bad, r.status, r.text())
 		}
 	}
+	alice.post("/new-person", "name", "otto", "slots-crypto-user", "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
 	made := alice.post("/new-person", "name", "otto", "full_name", "Otto Normal", "role", fsm.CryptoUser, "slots-crypto-user", "payments")
 	first := temporary(t, made)
 	if strings.Contains(alice.get("/people/otto").body, first) {

@@ -151,6 +151,17 @@ func rolesOf(f *base.Form) []fsm.RoleGrant {
 	return roles
 }
 
+// checkSlotsHaveRoles fails a form that selects slots for a role without the role. The slots of a role that is being taken away may stay selected.
+func checkSlotsHaveRoles(f *base.Form, before *base.Form) {
+	for _, role := range fsm.Roles() {
+		takenAway := before != nil && len(before.Values["slots-"+role]) > 0
+		if len(f.Values["slots-"+role]) > 0 && !f.Has("role", role) && !takenAway {
+			f.Fail("roles", "Slots are selected for a role that is not. Select the role too, or clear its slots.")
+			return
+		}
+	}
+}
+
 func findPerson(c *base.Call) (people.Person, error) {
 	name := c.Param("name")
 	p, err := c.Member.Accounts.Person(name)
@@ -216,6 +227,11 @@ func TemporaryPasswordPage(name, password string, err error) base.Page {
 
 func newPerson(c *base.Call) error {
 	f := c.ReadForm("person")
+	checkSlotsHaveRoles(f, nil)
+	if !f.OK() {
+		return showNewPerson(c, f)
+	}
+
 	n := people.NewPerson{Name: f.Text("name"), FullName: f.Text("full_name"), Roles: rolesOf(f)}
 	password, err := c.Member.Accounts.Add(c.Request().Context(), c.Actor, n)
 	if err != nil && httperr.Approval(err) == "" {
@@ -261,6 +277,12 @@ func changePerson(c *base.Call) error {
 		if err != nil {
 			return "", err
 		}
+
+		checkSlotsHaveRoles(f, PersonForm(p))
+		if !f.OK() {
+			return "", nil // the form is shown again
+		}
+
 		change := people.PersonChange{FullName: f.Text("full_name"), Roles: rolesOf(f), Disabled: p.Disabled, Replaces: version}
 		done := fmt.Sprintf("Account %s has been saved. Changes take effect immediately on all nodes.", p.Name)
 		return done, c.Member.Accounts.Change(c.Request().Context(), c.Actor, p.Name, change)
