@@ -185,6 +185,8 @@ func TestPagesGiveReasons(t *testing.T) {
 			v.State.Apps = map[string]fsm.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
+		"a closed slot and an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
+			[]string{"2 keys are usable, but not confirmed on node3."}, nil},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]
 			n.Protocol--

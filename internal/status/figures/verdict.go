@@ -141,7 +141,7 @@ func useVerdict(k situation.KeyCounts) words.Mark {
 func faults(k situation.KeyCounts) string {
 	var list []string
 	for _, p := range k.Faults() {
-		if p.Count < k.All {
+		if p.Count < k.All-k.Resting-k.Waiting { // not all of the usable keys
 			p.State = fmt.Sprintf("%d %s %s", p.Count, words.Are(p.Count), p.State)
 		}
 		list = append(list, p.State)
