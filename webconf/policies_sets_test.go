@@ -13,6 +13,7 @@ func TestPolicySetPages(t *testing.T) {
 	const adopt, leave = "/policies/adopt?set=two-person", "/policies/leave?set=two-person"
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
+	a.slot(t, "root", fsm.Manual)
 	alice := a.loggedIn(t)
 
 	alice.get("/policies").wants(t, http.StatusOK, "cannot be switched on yet", "there is 1 (alice)", "Add security officer")
@@ -26,6 +27,7 @@ func TestPolicySetPages(t *testing.T) {
 		t.Fatalf("%d policies were set before the review was confirmed", n)
 	}
 	alice.follow(alice.post(adopt)).wants(t, http.StatusOK, "In force", "Differences None", "policies of the set")
+	alice.get("/policies?slot=root").wants(t, http.StatusOK, "is in force for this slot", "No rule of its own", "the role must name this slot")
 
 	bob.approves(alice.post("/policies/remove", "act", "seat.admit").location())
 	alice.get("/policies").wants(t, http.StatusOK, "Incomplete", "The set lacks a policy on “Admit node to a slot”.")

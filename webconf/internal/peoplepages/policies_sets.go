@@ -18,6 +18,7 @@ type PoliciesView struct {
 	Nearest     approvals.SetView // the set with which the policies are compared
 	Differences []string
 	Waits       bool // enough approvers have an account, but some have not replaced their temporary passwords
+	ClusterRule bool // on a slot's page: a set of the cluster is in force, and so applies to the slot
 
 	Single []approvals.PolicyView // those that no set explains
 	OfSet  []approvals.PolicyView
@@ -37,6 +38,7 @@ func NewPoliciesView(s *fsm.State, policies []approvals.PolicyView, label string
 	ready, waiting := fsm.SetApprovers(s, label)
 	v := PoliciesView{Slot: label, Nearest: approvals.Nearest(sets), Waits: len(ready)+len(waiting) >= 2 && len(ready) < 2}
 	v.Differences = words.SetDifferences(v.Nearest)
+	v.ClusterRule = label != "" && approvals.Nearest(approvals.Sets(s, "")).InForce
 
 	var smaller []string
 	for i, set := range sets {
