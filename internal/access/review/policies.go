@@ -52,6 +52,18 @@ func (c *comparison) warnOfGapsInSets() {
 	}
 }
 
+// noteNodePolicy says that the cluster keeps the policy that it got with a slot's set.
+func (c *comparison) noteNodePolicy() {
+	cmd, leavesSet := c.Command.(*fsm.LeavePolicySet)
+	if !leavesSet || cmd.Slot == "" {
+		return
+	}
+
+	if _, stays := c.After.Policies["node.remove"]; stays {
+		c.add(Next, policySubject("node.remove", ""), "It belongs to the cluster, and stays. If it is no longer needed, remove it from the cluster's policies.")
+	}
+}
+
 // describeSet says what a set of policies requires from now on, and what it cannot prevent.
 func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 	set, err := fsm.PolicySetNamed(cmd.Set)

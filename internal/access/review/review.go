@@ -101,6 +101,7 @@ func (c *comparison) run() Review {
 	c.compareAccess()
 	c.comparePolicies("", c.Before.Policies, c.After.Policies)
 	c.warnOfGapsInSets()
+	c.noteNodePolicy()
 	for _, label := range sorted(c.Before.Slots) {
 		c.compareSlot(label)
 	}
