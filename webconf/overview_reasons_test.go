@@ -184,6 +184,8 @@ func TestPagesGiveReasons(t *testing.T) {
 			web := fsm.App{Name: "web", Restart: fsm.Restart{Kind: fsm.RestartCommand}, Runs: map[string]fsm.Run{"node1": {}}}
 			v.State.Apps = map[string]fsm.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
+		"a node without a majority": {func(v sit) { pagetest.TakeOffline(v, "node2", "node3"); v.Status.Quorum = false }, front,
+			[]string{"No majority: node1"}, []string{"Faulty"}},
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"a closed slot and an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
 			[]string{"2 keys are usable, but not confirmed on node3."}, nil},

@@ -200,6 +200,7 @@ var (
 	offline   = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
 	cutOff    = words.Mark{Tone: words.Bad, Icon: "bad", Word: "cut off"}
 	failing   = words.Mark{Tone: words.Bad, Icon: "alert", Word: "faulty"}
+	minority  = words.Mark{Tone: words.Bad, Icon: "alert", Word: "no majority"}
 	troubled  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "needs attention"}
 	outdated  = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
 	unchecked = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "not known"}
@@ -220,11 +221,14 @@ func (v *Situation) Diverged() bool { return len(v.obstructed(acts.Diverged)) > 
 // NodeMarks returns the state of each node. A node is healthy only if it reports no problem and no other node knows of one.
 func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 	fails := map[string]bool{}
+	outnumbered := map[string]bool{}
 	warned := v.lackingKeys()
 	for _, a := range alerts {
 		for _, p := range Separate(a.Problems()) {
 			switch {
 			case p.note():
+			case p.Kind == noMajority.Code: // the node itself works
+				outnumbered[p.Node] = true
 			case p.Severity == Bad && p.Kind != slotClosed.Code: // a node that waits for a code works
 				fails[p.Node] = true
 			default:
@@ -243,6 +247,8 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			marks[name] = cutOff
 		case fails[name]:
 			marks[name] = failing
+		case outnumbered[name]:
+			marks[name] = minority
 		case warned[name], v.Diverged(): // neither side is known to be right
 			marks[name] = troubled
 		case slices.Contains(older, name):
