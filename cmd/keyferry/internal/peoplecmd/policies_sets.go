@@ -86,10 +86,13 @@ func setSummary(set approvals.SetView, row func(...any)) {
 		who = "one of the slot's own officers"
 	}
 
-	if set.InForce {
+	switch {
+	case set.InForce:
 		row(fmt.Sprintf("The set %s is in force%s: %s.", set.Name, where, set.Title))
 		row(fmt.Sprintf("Its %d actions need the approval of %s.", len(set.Actions), who))
-	} else {
+	case set.Partial():
+		row(fmt.Sprintf("The set %s is incomplete%s. \"keyferry policies set %s%s\" completes it.", set.Name, where, set.Name, flag))
+	default:
 		row(fmt.Sprintf("No set is in force%s. \"keyferry policies set %s%s\" switches on the two-person rule.", where, set.Name, flag))
 	}
 

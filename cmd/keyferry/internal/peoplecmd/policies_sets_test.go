@@ -1,0 +1,18 @@
+package peoplecmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/node/approvals"
+)
+
+func TestSummaryOfIncompleteSet(t *testing.T) {
+	set := approvals.SetView{Name: "two-person", Actions: []string{"slot.create", "seat.admit", "key.destroy"}, Lacks: []string{"seat.admit"}}
+	var out strings.Builder
+	setSummary(set, func(cells ...any) { fmt.Fprintln(&out, cells...) })
+	if !strings.HasPrefix(out.String(), "The set two-person is incomplete.") {
+		t.Error(out.String())
+	}
+}
