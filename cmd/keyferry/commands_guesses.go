@@ -30,6 +30,8 @@ func interpret(root *cobra.Command, args []string) (reading, error) {
 		s := readSentence(root, words)
 		meant, others := s.commands()
 		switch {
+		case s.verb == "approve" && (s.noun == noWord || s.noun == "approvals"):
+			return r, base.UsageError(`people approve in WebConf, on the page Approvals. "keyferry approvals list" shows the requests`)
 		case len(others) > 0:
 			return r, base.UsageError(`there is no command %q. Did you mean "keyferry %s"?`, strings.Join(s.typed, " "), strings.Join(others, `" or "keyferry `))
 		case meant != "":

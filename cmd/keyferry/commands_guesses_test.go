@@ -49,6 +49,15 @@ func TestUnclearGuessesRunNothing(t *testing.T) {
 	}
 }
 
+func TestApproveNamesWebConf(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"approve 1", "approvals approve 1"} {
+		if _, _, err := parse(strings.Fields(line)...); base.ExitStatus(err) != base.ExitUsage || !strings.Contains(err.Error(), "in WebConf") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
 func TestGuessesAreExplained(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
