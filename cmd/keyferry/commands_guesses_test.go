@@ -107,6 +107,15 @@ func TestGuessesDoNoMoreThanWasMeant(t *testing.T) {
 	}
 }
 
+func TestSizeOfKeyNamesType(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"key generate ca g1 --type rsa --size 3072", "keys create ca g1 --curve p384"} {
+		if _, _, err := parse(strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), "--type rsa-3072") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
 // guessedCommand returns the command that a line runs only because it is read as a guess, or nil.
 func guessedCommand(root *cobra.Command, line string) *cobra.Command {
 	words := strings.Fields(line)

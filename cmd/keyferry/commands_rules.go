@@ -206,6 +206,9 @@ func flagError(c *cobra.Command, err error) error {
 		if name == "json" {
 			return base.UsageError("%w. For JSON, use -o json", err)
 		}
+		if c.CommandPath() == "keyferry keys create" && hasWord("size bits length key-size keysize curve algorithm alg key-type", name) {
+			return base.UsageError("%w. --type names both the algorithm and the size, as in --type rsa-3072 or --type ec-p384", err)
+		}
 		if meant := similarFlags(c, name); len(meant) > 0 {
 			return base.UsageError("%w. Did you mean --%s? See \"%s --help\"", err, strings.Join(meant, " or --"), c.CommandPath())
 		}
