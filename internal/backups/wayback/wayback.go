@@ -167,6 +167,12 @@ func forAbsent(f Facts, k restore.AbsentKey) Choice {
 // forHeld explains why a key that nobody has removed is not restored.
 func forHeld(k coverage.KeyCoverage) Choice {
 	why := fmt.Sprintf("A node still has that key: %s is on %s, and no node waits to get it back.", nameOf(k.Key), text.And(k.Holders))
+	if inClosedSlot(k) {
+		why = fmt.Sprintf("The slot is closed. When it was last active, the key %s was on %s. Activate the slot to see whether the key is still there.",
+			nameOf(k.Key), text.And(k.Holders))
+		return Choice{Way: None, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint, Why: why}
+	}
+
 	var lacking []string
 	for node, p := range k.Nodes {
 		if p.Gap() && k.Reasons[node] != "" {
@@ -179,4 +185,9 @@ func forHeld(k coverage.KeyCoverage) Choice {
 		why += fmt.Sprintf(" It is not on %s: %s.", node, k.Reasons[node])
 	}
 	return Choice{Way: None, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint, Why: why}
+}
+
+// inClosedSlot reports whether the slot is closed on each node that had the key.
+func inClosedSlot(k coverage.KeyCoverage) bool {
+	return len(k.Holders) > 0 && !slices.ContainsFunc(k.Holders, func(node string) bool { return k.Nodes[node] != coverage.SlotDown })
 }
