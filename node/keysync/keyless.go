@@ -191,6 +191,11 @@ func KeylessCertificates(s *fsm.State, label string, seen func(node string) acts
 		slot := s.Slots[name]
 		nodes := coverage.TakesPart(slot)
 		for _, o := range slotData(s, slot, keylessKind, "") {
+			// Where a key was deleted on one node, its certificate stays there. That is a missing key, which is reported as such.
+			if o.obstacle != "" && slices.ContainsFunc(nodes, o.withKey) {
+				continue
+			}
+
 			c := KeylessCertificate{Slot: name, Label: o.first.Label, ID: o.first.ObjectID, Subject: o.first.Subject, SHA256: o.name,
 				Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 			for _, node := range nodes {

@@ -76,3 +76,21 @@ func TestKeylessPlaces(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificateOfKeyOnOtherNodeIsNotKeyless(t *testing.T) {
+	name := keyforms.Digest([]byte("x"))
+	s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic}, 0)
+	listed := func() int {
+		return len(KeylessCertificates(s, "CA", func(string) acts.Seen { return acts.Seen{Answers: true} }))
+	}
+
+	s.Keys["CA"]["node1"] = fsm.Inventory{Keyless: fsm.Objects{Held: map[string]fsm.Datum{name: {Obstacle: "it was left behind"}}}}
+	if n := listed(); n != 1 {
+		t.Errorf("no node has the key, and %d certificates are listed", n)
+	}
+
+	s.Keys["CA"]["node2"] = fsm.Inventory{Keys: map[string]fsm.Held{"k": {Certs: fsm.NewCerts([]string{name})}}}
+	if n := listed(); n != 0 {
+		t.Errorf("node2 has the key, and %d certificates are listed", n)
+	}
+}
