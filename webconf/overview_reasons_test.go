@@ -188,7 +188,7 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"No majority: node1"}, []string{"Faulty"}},
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"a closed slot and an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
-			[]string{"2 keys are usable, but not confirmed on node3."}, nil},
+			[]string{"2 keys are usable, but not confirmed on node3.", "1 closed on purpose; "}, nil},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]
 			n.Protocol--

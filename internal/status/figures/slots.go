@@ -174,7 +174,11 @@ func (in Inventory) SlotFigure() Figure {
 	case counts.active < all && tone == mute:
 		return intended(breakdown("slot", tone, counts.parts()))
 	case counts.active < all:
-		return breakdown("slot", tone, counts.parts())
+		f := breakdown("slot", tone, counts.parts())
+		if unconfirmed.Count > 0 && counts.active+counts.restingOnAll == all { // no part says what is wrong
+			f.Mark.Word += "; " + unconfirmed.Part("not confirmed").String()
+		}
+		return f
 	case unconfirmed.Count > 0:
 		return fraction(all, all, "active", Mark(tone, unconfirmed.Part("not confirmed").String()))
 	case len(notes) > 0:
