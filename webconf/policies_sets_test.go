@@ -39,3 +39,10 @@ func TestPolicySetPages(t *testing.T) {
 		t.Errorf("these policies are left: %v", left)
 	}
 }
+
+func TestNewOfficerLeadsToPolicies(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.loggedIn(t).post("/new-person", "name", "bob", "role", fsm.SecurityOfficer).has(t, "Show policies")
+}

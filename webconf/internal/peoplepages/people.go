@@ -219,10 +219,10 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 }
 
 // TemporaryPasswordPage shows a password, also one that waits for approval: it is kept nowhere.
-func TemporaryPasswordPage(name, password string, err error) base.Page {
+func TemporaryPasswordPage(name, password string, err error, next ...base.Crumb) base.Page {
 	return base.SecretView{Text: "Give the password to the person directly. At their first login, they must choose their own.",
 		Facts: []base.SecretFact{{Name: "Account", Value: name}, {Name: "Password", Value: password, Class: "code"}},
-		Links: []base.Crumb{{Text: "Back to people", Path: "/people"}}}.Page("Temporary password of "+name, "/people", err)
+		Links: append([]base.Crumb{{Text: "Back to people", Path: "/people"}}, next...)}.Page("Temporary password of "+name, "/people", err)
 }
 
 func newPerson(c *base.Call) error {
@@ -237,7 +237,12 @@ func newPerson(c *base.Call) error {
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "name", err, showNewPerson)
 	}
-	return c.Show(TemporaryPasswordPage(n.Name, password, err))
+
+	var next []base.Crumb
+	if f.Has("role", fsm.SecurityOfficer) { // a further officer is usually added for the two-person rule
+		next = append(next, base.Crumb{Text: "Show policies", Path: "/policies"})
+	}
+	return c.Show(TemporaryPasswordPage(n.Name, password, err, next...))
 }
 
 // personAct does something with an account and goes back to its page.
