@@ -233,7 +233,7 @@ func checkAlerts(t *testing.T, f *figures.Cluster, alerts []situation.Alert) {
 
 	for _, p := range f.Keys.Faults() {
 		want := p.State
-		if p.Count < f.Keys.All {
+		if p.Count < f.Keys.All && p.Count != f.Keys.Usable {
 			want = fmt.Sprintf("%d %s %s", p.Count, words.Are(p.Count), p.State)
 		}
 		if strings.Contains(f.Verdict.Word, ", but ") && !strings.Contains(f.Verdict.Word, want) {

@@ -140,8 +140,11 @@ func useVerdict(k situation.KeyCounts) words.Mark {
 // faults names the keys that some nodes cannot use, with the numbers and words of the figure of the keys.
 func faults(k situation.KeyCounts) string {
 	var list []string
-	for _, p := range k.Faults() {
-		if p.Count < k.All-k.Resting-k.Waiting { // not all of the usable keys
+	parts := k.Faults()
+	for _, p := range parts {
+		// Keys in a closed slot can be missing too, so an equal number alone does not show that these are the usable keys.
+		allUsable := len(parts) == 1 && p.Count == k.Usable && k.Impaired == k.Usable
+		if p.Count < k.All && !allUsable {
 			p.State = fmt.Sprintf("%d %s %s", p.Count, words.Are(p.Count), p.State)
 		}
 		list = append(list, p.State)
