@@ -23,6 +23,21 @@ type Alert struct {
 // Problems returns the causes and their effects.
 func (a Alert) Problems() []Problem { return slices.Concat(a.Causes, a.Effects) }
 
+// TextSeverity returns the severity of what Text says. An effect can make the alert as a whole more urgent than that.
+func (a Alert) TextSeverity() string { return a.Causes[0].Severity }
+
+// SplitEffects separates the effects that are more urgent than their cause from the others.
+func (a Alert) SplitEffects() (worse, others []Problem) {
+	for _, p := range a.Effects {
+		if rank(p.Severity) < rank(a.TextSeverity()) {
+			worse = append(worse, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+	return worse, others
+}
+
 // Note reports whether the alert needs no attention, so that it is not counted.
 func (a Alert) Note() bool { return a.Causes[0].note() }
 

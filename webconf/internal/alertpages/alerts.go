@@ -52,6 +52,7 @@ type alertsView struct {
 type AlertView struct {
 	situation.Problem             // the heading, with the remedy and link that all causes share
 	Causes, Effects   problemList // no causes if there is only one
+	Worse             problemList // the effects that are more urgent than the heading, and are not in Effects
 }
 
 // A problemList shows its first problems, and collapses the rest.
@@ -83,10 +84,11 @@ func NewAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView 
 
 // NewAlertView returns an alert as pages show it.
 func NewAlertView(a situation.Alert) AlertView {
-	view := AlertView{Problem: a.Link(), Effects: newProblemList(a.Effects)}
+	worse, others := a.SplitEffects()
+	view := AlertView{Problem: a.Link(), Effects: newProblemList(others), Worse: newProblemList(worse)}
 	view.Text = a.Text()
 	view.Remedy = a.Remedy()
-	view.Severity = a.Severity
+	view.Severity = a.TextSeverity()
 	if len(a.Causes) == 1 {
 		return view
 	}
@@ -103,4 +105,17 @@ func NewAlertView(a situation.Alert) AlertView {
 
 	view.Causes = newProblemList(causes)
 	return view
+}
+
+// headlines returns the lines of the overview, each with the severity of its own sentence. If an effect is more urgent than its cause, it
+// gets the next line, because it decides the color of the verdict.
+func headlines(alerts []situation.Alert) (lines []situation.Alert) {
+	for _, a := range alerts {
+		a.Severity = a.TextSeverity()
+		lines = append(lines, a)
+		if worse, _ := a.SplitEffects(); len(worse) > 0 {
+			lines = append(lines, situation.Alert{Severity: worse[0].Severity, Causes: worse[:1]})
+		}
+	}
+	return lines
 }

@@ -101,7 +101,8 @@ func dismissSteps(c *base.Call) error {
 func NewOverviewView(v *situation.Situation, all []situation.Alert) OverviewView {
 	o := OverviewView{Overview: overview.Of(v, all)}
 	alerts := base.WithoutNotes(all)
-	o.Alerts = alerts[:min(len(alerts), overviewAlerts)]
+	lines := headlines(alerts)
+	o.Alerts = lines[:min(len(lines), overviewAlerts)]
 	o.AllAlerts = len(alerts)
 	o.BacksUpAll = v.Verified() && v.BackupLacks()[v.Node].Keys == 0
 	o.MoreNodes, o.MoreSlots = max(0, len(o.Nodes)-overviewRows), max(0, len(o.Slots)-overviewRows)
