@@ -189,6 +189,8 @@ func TestPagesGiveReasons(t *testing.T) {
 		"another node lacks keys": {func(v sit) { pagetest.SetPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
 		"a closed slot and an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
 			[]string{"2 keys are usable, but not confirmed on node3.", "1 closed on purpose; "}, nil},
+		"copies with an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
+			[]string{`2 of 3<span class="vh">, some copies cannot be checked now`, "Last seen: "}, nil},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]
 			n.Protocol--

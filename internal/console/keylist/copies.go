@@ -20,6 +20,8 @@ type Copies struct {
 	Lacks []string   // one line for each state other than present, with its nodes, such as "Offline: node2, node3"
 	Notes []string   // other reasons why Mark is not green
 
+	Present int // the nodes that confirm the key now
+
 	// Updated repeats the line of Lacks that begins with "Being updated". It is empty if there is no such line.
 	Updated string
 }
@@ -99,6 +101,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 
 	tone := copiesTone(k, updating)
 	c := Copies{Mark: words.Mark{Tone: tone, Icon: icons[slices.Index(tones, tone)], Word: fmt.Sprintf("%d of %d", present, wanted)}}
+	c.Present = present
 
 	// No node can confirm the key now, for example a root key whose slot is closed everywhere. "0 of 3" would read as a loss, so the
 	// figure comes from the last reports. An incomplete copy is not counted as present, but shows that a node sees the key now.

@@ -9,9 +9,11 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/status/figures"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -128,9 +130,10 @@ func (s *survey) nodeRows() (list []Node) {
 }
 
 func (s *survey) slotRows() (list []Slot) {
+	fewest := s.fewestConfirmed()
 	for _, slot := range s.figures.Slots {
 		row := Slot{Label: slot.Label, Mode: slot.Mode, Mixed: slot.Mixed(), Keys: slot.Keys.All,
-			Active: s.activeCell(slot), Copies: s.copiesCell(slot.Keys), BackedUp: s.backupCell(slot.Label)}
+			Active: s.activeCell(slot), Copies: s.copiesCell(slot.Keys, copiesFigure(slot, fewest)), BackedUp: s.backupCell(slot.Label)}
 		if slot.Tokens() > 0 {
 			row.Absent = slot.Absent
 		}
@@ -160,8 +163,44 @@ func (s *survey) activeCell(slot figures.Slot) Cell {
 	return s.cell(warn, figure, "closed or not known on some nodes")
 }
 
-func (s *survey) copiesCell(k situation.KeyCounts) Cell {
-	figure := strconv.Itoa(k.Fewest)
+// fewestConfirmed returns, for each slot with copies that cannot be checked now, the key that the fewest nodes confirm.
+func (s *survey) fewestConfirmed() map[string]keylist.Copies {
+	unchecked := map[string]bool{}
+	for _, slot := range s.figures.Slots {
+		if len(slot.Offline)+slot.Keys.Unconfirmed.Count > 0 {
+			unchecked[slot.Label] = true
+		}
+	}
+	if len(unchecked) == 0 {
+		return nil
+	}
+
+	fewest := map[string]keylist.Copies{}
+	for _, k := range coverage.Groups(s.Coverage) {
+		if !unchecked[k.Slot] {
+			continue
+		}
+		copies := keylist.CopiesOf(s.Situation, k.KeyCoverage)
+		if other, has := fewest[k.Slot]; !has || copies.Present < other.Present {
+			fewest[k.Slot] = copies
+		}
+	}
+	return fewest
+}
+
+// copiesFigure returns the lowest number of copies in a slot. If some cannot be checked, it counts as the list of keys does.
+func copiesFigure(slot figures.Slot, fewest map[string]keylist.Copies) string {
+	switch copies, unchecked := fewest[slot.Label]; {
+	case !unchecked:
+		return strconv.Itoa(slot.Keys.Fewest)
+	case copies.Present == 0:
+		return fmt.Sprintf("Last seen: %d", slot.Keys.Fewest)
+	default:
+		return copies.Mark.Word
+	}
+}
+
+func (s *survey) copiesCell(k situation.KeyCounts, figure string) Cell {
 	switch closed := k.Closed + k.PartlyClosed.Count; {
 	case k.Vanished > 0:
 		return s.cell(bad, "0", "keys have vanished")
@@ -172,7 +211,7 @@ func (s *survey) copiesCell(k situation.KeyCounts) Cell {
 	case k.AtRisk > 0:
 		return s.cell(warn, figure, "keys have only one copy")
 	case k.Unconfirmed.Count > 0:
-		return s.cell(mute, figure, "as last reported; some copies cannot be checked now")
+		return s.cell(mute, figure, "some copies cannot be checked now")
 	case closed > 0:
 		return neutralCell(figure, "as last seen before the slot was closed")
 	case k.Updating > 0:
