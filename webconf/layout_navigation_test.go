@@ -178,6 +178,7 @@ func TestFoldedParts(t *testing.T) {
 	for want, steps := range map[string]overview.Steps{
 		"<p>1 of 3 done</p>":                          {done, open, open},
 		"2 of 3 done. Next: A drill</span></summary>": {done, open, done},
+		"2 of 3 done, 1 of them not confirmed now.":   {done, open, {Title: "Three nodes", State: overview.Unconfirmed}},
 	} {
 		page := base.Page{Name: "overview", Data: alertpages.OverviewView{Steps: steps}}
 		if drawn, err := views.RenderBlocks(page); err != nil || !strings.Contains(string(drawn.Content), want) {

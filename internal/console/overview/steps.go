@@ -51,6 +51,15 @@ func (l Steps) Count(state StepState) (n int) {
 	return n
 }
 
+// Progress says how many steps were taken. A step that cannot be confirmed now still counts, so that a failed node undoes none.
+func (l Steps) Progress() string {
+	text := fmt.Sprintf("%d of %d done", len(l)-l.Count(Open), len(l))
+	if n := l.Count(Unconfirmed); n > 0 {
+		text += fmt.Sprintf(", %d of them not confirmed now", n)
+	}
+	return text
+}
+
 // MostlyTaken reports whether fewer than half of the steps are open.
 func (l Steps) MostlyTaken() bool { return 2*l.Count(Open) < len(l) }
 
