@@ -106,6 +106,7 @@ func TestTokenPages(t *testing.T) {
 		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
 		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
 		create(carl, "ci", "role", fsm.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
+		create(carl, "ci", "slots-"+fsm.CryptoUser, "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
 		made := create(carl, "ci", "slots-"+fsm.CryptoOfficer, "payments")
 		made.wants(t, http.StatusOK, "Crypto Officer for payments", "keyferry --url "+a.site.URL+" --token-file ci.token --ca-file owner.pem status")
 		secret := tokenSecret.FindString(made.body)

@@ -105,6 +105,8 @@ func createToken(c *base.Call) error {
 	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f)}
 	if len(req.Roles) == 0 { // an empty list would mean all roles
 		f.Fail("roles", "Select at least one role.")
+	} else {
+		checkSlotsHaveRoles(f, nil)
 	}
 
 	var err error
