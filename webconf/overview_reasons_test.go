@@ -191,6 +191,9 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"2 keys are usable, but not confirmed on node3.", "1 closed on purpose; "}, nil},
 		"copies with an offline node": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "account/alice"); pagetest.TakeOffline(v, "node3") }, front,
 			[]string{`2 of 3<span class="vh">, some copies cannot be checked now`, "Last seen: "}, nil},
+		"keys of an unknown slot": {func(sit) {}, func(v sit) base.Page {
+			return keypages.NewKeysPage(v, keypages.KeyRequest{Filter: situation.KeyFilter{Slot: "nope"}})
+		}, []string{"There is no such slot"}, []string{"No key matches"}},
 		"an older node": {func(v sit) {
 			n := v.State.Nodes["node2"]
 			n.Protocol--

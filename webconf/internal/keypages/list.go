@@ -82,6 +82,11 @@ type keyCheckbox struct {
 // Filtered reports whether only some keys are shown.
 func (f KeyFilterForm) Filtered() bool { return f.Filter != situation.KeyFilter{} }
 
+// UnknownSlot reports whether the filter names a slot that does not exist.
+func (f KeyFilterForm) UnknownSlot() bool {
+	return f.Filter.Slot != "" && !slices.Contains(f.Slots, f.Filter.Slot)
+}
+
 // Path returns the address of the list with the same columns, and without a filter.
 func (f KeyFilterForm) Path() string { return keysPath(f.ByNode) }
 
