@@ -292,7 +292,7 @@ func RunMark(r situation.AppState) words.Mark {
 	case r.Waits != "" || r.Hold.Cause != "":
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting"}
 	case r.Time.IsZero():
-		return words.Mark{Tone: words.Mute, Icon: "free", Word: "No restart yet"}
+		return words.Mark{Tone: words.Mute, Icon: "free", Word: "No restart due"}
 	}
 	return words.RestartMark(r.OK)
 }
