@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -32,6 +33,22 @@ More in docs/guides/backups.md.`,
 	return c
 }
 
+// failureRow names the destinations that have failed, because the verdict below it can be good all the same.
+func failureRow(nodes []backups.NodeView, row func(...any)) {
+	var failed []string
+	for _, n := range nodes {
+		for _, r := range n.Runs {
+			if r.Error != "" && !slices.Contains(failed, r.Target) {
+				failed = append(failed, r.Target)
+			}
+		}
+	}
+
+	if len(failed) > 0 {
+		row("Failed", "storing a backup in "+words.And(failed)+"; the next line rates only the backups that are stored")
+	}
+}
+
 func backupsTable(v backups.View, row func(...any)) {
 	row("NODE", "DESTINATION", "LAST GOOD BACKUP", "SIZE", "LAST ERROR")
 	for _, n := range v.Nodes {
@@ -44,6 +61,7 @@ func backupsTable(v backups.View, row func(...any)) {
 	}
 
 	row("")
+	failureRow(v.Nodes, row)
 	coverageRows(v.Coverage, row)
 	planRows(v, row)
 	switch {
