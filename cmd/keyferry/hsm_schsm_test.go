@@ -88,7 +88,7 @@ func TestReplacedSmartCardHSM(t *testing.T) {
 	}
 
 	b.Erase(t)
-	first.says("removed on node2", "keys", "list", "ca", "--why")
+	first.says("the token of node2 was found erased", "keys", "list", "ca", "--why")
 	second.must("", "slots", "remove", "ca", "--yes")
 	second.createSlot()
 	proved()

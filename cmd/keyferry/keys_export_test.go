@@ -140,7 +140,7 @@ func TestExportToOpenSSL(t *testing.T) {
 	}
 
 	n.refuses("a security officer can open one", "", export("ec", "sha1")...)
-	n.prints("is closed", "audit", "list")
+	n.prints("has no open export", "audit", "list")
 	n.refuses("has a private key", "", open("recipient.key", "ec")...)
 	n.refuses("not extractable", "", open("recipient.der", "fixed")...)
 	o.checkOwnKey(n, open("recipient.der", "own"))
