@@ -43,12 +43,28 @@ var allowed = map[string]string{
 	"hsm/hsmtest.P11KitRemote": standIn,
 	"hsm/hsmtest.P11KitServer": standIn,
 	"hsm/hsmtest.PKCS11Proxy":  standIn,
+
+	"node/approvals.CompareSets": policySets,
+	"node/approvals.Nearest":     policySets,
+	"node/approvals.SetView":     policySets,
+	"node/approvals.Sets":        policySets,
+
+	"webconf/paths.Activation":      address,
+	"webconf/paths.CodeHolders":     address,
+	"webconf/paths.DestroyedKeys":   address,
+	"webconf/paths.Keys":            address,
+	"webconf/paths.KeysByNode":      address,
+	"webconf/paths.RestartForecast": address,
+	"webconf/paths.Roles":           address,
+	"webconf/paths.Slots":           address,
 }
 
 const workerOperation = "the operations of the worker and their types are one released list"
 
 const (
 	nameOfTest = "a further value of the released field Ability.Name"
+	policySets = "it groups the released type PolicyView, which the same package builds"
+	address    = "the addresses of pages are one released list, which alerts and commands use too"
 	fault      = "a further value of the released field Fault.Do"
 	standIn    = "it builds on the private parts of the released stand-ins"
 )
