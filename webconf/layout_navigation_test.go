@@ -149,7 +149,8 @@ func TestActivationAmongSlots(t *testing.T) {
 		return c.FromBrowser()
 	}, base.ErrorPage)
 	console := &directConsole{a, router, sessionCookies(t, a)}
-	for _, restarted.Comparing = range []bool{false, true} {
+	for _, comparing := range []bool{false, true} {
+		restarted.Comparing = comparing
 		if html := console.get(t, paths.Slots); !strings.Contains(html, form) {
 			t.Errorf("a slot that waits has no form:\n%s", html)
 		}
@@ -187,7 +188,8 @@ func TestFoldedParts(t *testing.T) {
 	}
 
 	var settings keypages.SlotSyncView
-	for _, settings.Policy.Most = range []int{0, 5} {
+	for _, most := range []int{0, 5} {
+		settings.Policy.Most = most
 		settings.Fields = keypages.PolicyForm(settings.Policy)
 		if used := settings.Policy.Most > 0; settings.Unfolded() != used {
 			t.Errorf("with a limit of %d, unfolded is %t", settings.Policy.Most, !used)

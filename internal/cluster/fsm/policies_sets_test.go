@@ -47,7 +47,9 @@ func TestEveryActIsInTheSet(t *testing.T) {
 			alone = append(alone, name)
 		}
 	}
-	if slices.Sort(alone); !slices.Equal(alone, aloneUnderTwoPerson) {
+
+	slices.Sort(alone)
+	if !slices.Equal(alone, aloneUnderTwoPerson) {
 		t.Errorf("under the set, one person can take these ways: %q", alone)
 	}
 }

@@ -40,7 +40,8 @@ func TestSearchFindsTasks(t *testing.T) {
 
 func TestSearchFindsSigningOfRequests(t *testing.T) {
 	v := pagetest.PlainSituation(1, 1, 1)
-	for _, v.CAs = range [][]issuing.CA{nil, {{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}} {
+	for _, cas := range [][]issuing.CA{nil, {{Slot: "Slot01", Label: "root", Fingerprint: "0a"}}} {
+		v.CAs = cas
 		groups := NewSearchPage(v, query.Parse("CSR"), pagetest.MayAll).Data.(searchView).Groups
 		signs := func(h search.Hit) bool { return strings.HasPrefix(h.Title, "Sign a certificate request") }
 		if len(groups) == 0 || !slices.ContainsFunc(groups[0].Hits, signs) {
