@@ -192,7 +192,12 @@ func confirmRecoveryCode(c *base.Call) error {
 	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(fsm.MayManageSlots, "") { // the next of the first steps
 		next = "/new-slot"
 	}
-	return c.Done(next, "The recovery code is correct. Nodes now create backups. Check value: "+fsm.CheckValue(now))
+
+	effect := "Nodes now create backups."
+	if s := c.Member.State(); s.Cluster.Next != nil || s.Backup.Code.Owner != fsm.CertificateHash(s.Cluster.Owner) {
+		effect = "It has not confirmed the new owner of the cluster: enter it again once all nodes have their new certificates, or backups stop."
+	}
+	return c.Done(next, "The recovery code is correct. "+effect+" Check value: "+fsm.CheckValue(now))
 }
 
 type disabledAccountsView struct {

@@ -33,7 +33,9 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 				return err
 			}
 
-			if !again {
+			if again {
+				awaitOwner(c.Context(), cl)
+			} else {
 				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})
 				if err != nil {
 					return err
@@ -66,6 +68,7 @@ Keep it until "keyferry backup change" says that you may destroy it.`,
 
 			a.Result = v.Code
 			fmt.Fprintf(a.Out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
+			a.Note(ownerWarning(c.Context(), cl))
 			if replace {
 				afterChange(c.Context(), a)
 			}
