@@ -21,7 +21,7 @@ deliveries, and those of the configuration files. More in docs/guides/notificati
 		Example: "  keyferry notifications recipients",
 		Args:    cobra.NoArgs,
 		RunE: base.Call(a, api.ListRecipients, nil, func(list []fsm.Recipient, row func(...any)) {
-			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY")
+			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY", base.IfEmpty("No recipients were added with a command or in WebConf."))
 			for _, r := range list {
 				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), severityName(r.Severity), words.ByWord(r.Saved.By))
 			}

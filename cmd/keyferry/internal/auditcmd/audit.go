@@ -106,7 +106,7 @@ func clientNote(client string, listed, limit int) string {
 // entriesTable prints entries, which have the newest first, in the order of the log.
 func entriesTable(entries []api.AuditEntry) func(row func(...any)) {
 	return func(row func(...any)) {
-		row("SEQ", "TIME", "NODE", "WHO", "ACTION", "OBJECT", "RESULT", "ALERT", "DETAIL")
+		row("SEQ", "TIME", "NODE", "WHO", "ACTION", "OBJECT", "RESULT", "ALERT", "DETAIL", base.IfEmpty("No audit entries were found."))
 		for _, e := range slices.Backward(entries) {
 			who := e.Actor.String() + e.Actor.Via()
 			if e.AccountRemoved != 0 {

@@ -27,7 +27,7 @@ func showCards(a *base.App, v backups.View, err error) error {
 }
 
 func cardsTable(v backups.CardsView, row func(...any)) {
-	row("HOLDER", "CHECK VALUE", "REGISTERED", "OPENS BACKUPS")
+	row("HOLDER", "CHECK VALUE", "REGISTERED", "OPENS BACKUPS", base.IfEmpty("No smart cards are registered for backups."))
 	for _, c := range v.Cards {
 		row(base.Printable(c.Holder), c.Check, base.Ago(c.Added), base.YesNo(c.Used))
 	}

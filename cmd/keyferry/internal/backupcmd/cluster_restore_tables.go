@@ -26,7 +26,7 @@ func restorePlanRows(v restoreflow.View, row func(...any)) {
 	}
 
 	row("")
-	row("SLOT", "KEYS", "NEEDS")
+	row("SLOT", "KEYS", "NEEDS", base.IfEmpty("There are no slots to restore."))
 	for _, s := range p.Slots {
 		row(s.Slot, s.Keys, cmp.Or(strings.Join(s.Needs, "; "), "-"))
 	}

@@ -24,7 +24,7 @@ if its node has read it from the destination, still finds it there, and the curr
 smart cards open it. A download counts only as a carried backup: see "keyferry backup carried".`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListBackupCoverage, request, func(keys []catalog.Key, row func(...any)) {
-			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
+			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP", base.IfEmpty("No keys were found."))
 			for _, k := range keys {
 				stored := base.BackupLocation(k.Backup)
 				if k.WrappingKey != "" {

@@ -82,12 +82,12 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 }
 
 func escrowTable(v escrow.View, row func(...any)) {
-	row("MASTER ESCROW KEY", "SLOT", "USED FOR NEW KEYS", "KEYS", "IN THE HSMS OF")
+	row("MASTER ESCROW KEY", "SLOT", "USED FOR NEW KEYS", "KEYS", "IN THE HSMS OF", base.IfEmpty("There is no master escrow key."))
 	for _, m := range v.Masters {
 		row(m.Label, m.Slot, map[bool]string{true: "yes", false: "no"}[v.Used(m)], m.Keys, cmp.Or(strings.Join(m.Nodes, ", "), "no node"))
 	}
 	row()
-	row("KEY IN ESCROW", "SLOT", "TYPE", "SINCE", "IN THE HSMS OF", "COPY")
+	row("KEY IN ESCROW", "SLOT", "TYPE", "SINCE", "IN THE HSMS OF", "COPY", base.IfEmpty("No key is in escrow."))
 	for _, k := range v.Keys {
 		row(k.Label, k.Slot, k.Type, k.Since.Format("2006-01-02 15:04 UTC"), cmp.Or(strings.Join(k.Nodes, ", "), "no node"), copyColumn(k.Copy))
 	}

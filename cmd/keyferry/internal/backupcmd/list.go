@@ -27,7 +27,7 @@ the others are still shown, followed by the reason, and the exit status is 1.`,
 }
 
 func storedTable(files []backups.Stored, row func(...any)) {
-	row("DESTINATION", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE")
+	row("DESTINATION", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE", base.IfEmpty("No backups were found."))
 	for _, f := range files {
 		switch {
 		case f.File == "": // the command's error gives the cause

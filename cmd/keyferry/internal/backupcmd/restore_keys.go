@@ -191,7 +191,7 @@ func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
 	row("Backup", fmt.Sprintf("of node %s in cluster %s, created %s", open.Node, open.Cluster, open.Created.UTC().Format(time.RFC3339)))
 	row("Dry run", "nothing is changed")
 	row("")
-	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
+	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "", base.IfEmpty("No keys were found in this backup."))
 
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {

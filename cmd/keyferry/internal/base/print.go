@@ -68,16 +68,34 @@ func (a *App) Print(v any, table func(row func(cells ...any))) error {
 	return a.PrintTable(table)
 }
 
+// IfEmpty can follow the cells of a table's header. If the table has no rows, a terminal shows this sentence instead of the header.
+// A pipe or file always gets the header, because scripts skip it.
+type IfEmpty string
+
 // PrintTable prints rows of cells in columns.
 func (a *App) PrintTable(table func(row func(cells ...any))) error {
-	w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
+	var rows [][]string
+	sentences := map[int]IfEmpty{} // by the index of the header
 	table(func(cells ...any) {
-		texts := make([]string, len(cells))
-		for i, c := range cells {
-			texts[i] = Printable(fmt.Sprint(c))
+		var texts []string
+		for _, c := range cells {
+			if sentence, ok := c.(IfEmpty); ok {
+				sentences[len(rows)] = sentence
+				continue
+			}
+			texts = append(texts, Printable(fmt.Sprint(c)))
+		}
+		rows = append(rows, texts)
+	})
+
+	w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
+	for i, texts := range rows {
+		isLast := i+1 == len(rows) || len(rows[i+1]) < 2 // a blank line or a sentence ends a table
+		if sentences[i] != "" && isLast && a.writesToTerminal() {
+			texts = []string{Printable(string(sentences[i]))}
 		}
 		fmt.Fprintln(w, strings.Join(texts, "\t"))
-	})
+	}
 	return w.Flush()
 }
 

@@ -28,7 +28,7 @@ Nodes restart an application one after the other. A failed restart is repeated t
 other nodes wait until it has succeeded.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListApplications, nil, func(list []fsm.App, row func(...any)) {
-			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS")
+			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS", base.IfEmpty("No applications were found."))
 			for _, app := range list {
 				nodes := "all"
 				if len(app.Nodes) > 0 {

@@ -23,7 +23,8 @@ func ClientsCommand(a *base.App) *cobra.Command {
 Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
-			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "")
+			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "",
+				base.IfEmpty("No clients were found."))
 			for _, c := range list {
 				keys := "all"
 				by := "secret"

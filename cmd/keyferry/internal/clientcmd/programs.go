@@ -35,7 +35,7 @@ func ProgramsCommand(a *base.App) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			list, err := ListPrograms(c.Context(), a, slot)
 			return a.Show(list, err, func(row func(...any)) {
-				row("PROGRAM", "KIND", "SLOTS", "")
+				row("PROGRAM", "KIND", "SLOTS", "", base.IfEmpty("No programs were found."))
 				for _, p := range list {
 					row(p.Name, p.Kind, base.OrDash(strings.Join(p.Slots, ",")), p.Note)
 				}

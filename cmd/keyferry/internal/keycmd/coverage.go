@@ -133,7 +133,7 @@ func deletedTable(list []coverage.KeyCoverage, row func(...any)) {
 // reasonTable says of each gap why it is there, since when, and what to do.
 func reasonTable(list []coverage.KeyCoverage, row func(...any)) {
 	row("")
-	row("KEY", "NODE", "SINCE", "WHY")
+	row("KEY", "NODE", "SINCE", "WHY", base.IfEmpty("There are no gaps to explain."))
 	for _, k := range list {
 		for _, n := range slices.Sorted(maps.Keys(k.Reasons)) {
 			row(cmp.Or(k.Key.Label, k.Key.ID), n, base.Ago(k.Lacking[n]), k.Reasons[n])
@@ -155,7 +155,7 @@ func coverageTable(list []coverage.KeyCoverage, slots slotList, row func(...any)
 	for _, n := range nodes {
 		head = append(head, n)
 	}
-	row(head...)
+	row(append(head, base.IfEmpty("No keys were found."))...)
 	for _, k := range list {
 		cells := []any{k.Slot, cmp.Or(k.Key.Label, k.Key.ID), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint)}
 		for _, n := range nodes {

@@ -22,7 +22,7 @@ func keysDestroyed(a *base.App) *cobra.Command {
 }
 
 func destroyedTable(list []fsm.Destruction, row func(...any)) {
-	row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
+	row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "", base.IfEmpty("No destroyed keys were found."))
 	for _, d := range list {
 		if len(d.Nodes) == 0 {
 			row(base.OrDash(d.Key.Label), d.Slot, d.Key.Fingerprint, base.Ago(d.Time), d.By, "-", "no node had it", "")

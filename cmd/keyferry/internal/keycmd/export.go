@@ -215,7 +215,7 @@ func exportsTable(list export.Overview, row func(...any)) {
 		return
 	}
 
-	row("SLOT", "KEY", "RECIPIENT", "STATE", "TIME", "SHA-256 OF THE RECIPIENT")
+	row("SLOT", "KEY", "RECIPIENT", "STATE", "TIME", "SHA-256 OF THE RECIPIENT", base.IfEmpty("No exports were found."))
 	for _, e := range list.Open {
 		row(e.Slot, text.Plural(len(e.Keys), "key"), e.Recipient, "open until", e.Until.Local().Format(time.DateTime), e.Fingerprint)
 	}

@@ -56,7 +56,7 @@ func keylessTable(list []keysync.KeylessCertificate, why bool, row func(...any))
 	}
 
 	row("")
-	row("CERTIFICATE", "NODE", "WHY")
+	row("CERTIFICATE", "NODE", "WHY", base.IfEmpty("There are no gaps in these certificates to explain."))
 	for _, c := range list {
 		for _, node := range slices.Sorted(maps.Keys(c.Reasons)) {
 			row(c.Called(), node, c.Reasons[node])

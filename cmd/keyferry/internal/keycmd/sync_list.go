@@ -17,7 +17,7 @@ func syncList(a *base.App) *cobra.Command {
 		Short: "List packages and their results",
 		Args:  cobra.NoArgs,
 		RunE: base.Call(a, api.ListPackages, base.FromArgs(func([]string) api.ListPackagesRequest { return q }), func(list []coverage.PackageView, row func(...any)) {
-			row("PACKAGE", "SLOT", "FROM", "FOR", "KEYS", "SENT", "STATE", "", "EXPIRES", "FILE")
+			row("PACKAGE", "SLOT", "FROM", "FOR", "KEYS", "SENT", "STATE", "", "EXPIRES", "FILE", base.IfEmpty("No packages were found."))
 			for _, v := range list {
 				detail := v.Detail
 				if v.State == coverage.PackageImported { // its detail begins with the same word

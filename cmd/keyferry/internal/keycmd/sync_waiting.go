@@ -23,7 +23,7 @@ slot requires it, and keys that were removed on one node while others still have
 a program has deleted on one node are listed with the time when the others delete them.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListWaitingKeys, request, func(list []keysync.Waiting, row func(...any)) {
-			row("SLOT", "KEY", "TYPE", "FINGERPRINT", "NODES", "WAITING", "")
+			row("SLOT", "KEY", "TYPE", "FINGERPRINT", "NODES", "WAITING", "", base.IfEmpty("No keys wait for a decision."))
 			for _, w := range list {
 				for _, k := range w.Releases {
 					row(w.Slot, base.KeyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Nodes, ","), "to be released", k.Reason)

@@ -23,7 +23,7 @@ back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-
 }
 
 func vanishedTable(list []fsm.Vanished, row func(...any)) {
-	row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY")
+	row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY", base.IfEmpty("No vanished keys were found."))
 	for _, v := range list {
 		row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())
 	}

@@ -16,7 +16,7 @@ func JobsCommand(a *base.App) *cobra.Command {
 		Short: "List running and finished jobs: packages, activations, new slots and HSM tests",
 		Args:  cobra.NoArgs,
 		RunE: base.Call(a, api.ListJobs, nil, func(jobs []acts.Job, row func(...any)) {
-			row("JOB", "KIND", "OBJECT", "STATE", "PROGRESS", "STARTED", "")
+			row("JOB", "KIND", "OBJECT", "STATE", "PROGRESS", "STARTED", "", base.IfEmpty("No jobs were found."))
 			for _, j := range jobs {
 				count := "-"
 				if isCounted(j) {

@@ -45,7 +45,7 @@ node's last report. A copy does not count if its token has failed, or too few cu
 				return fmt.Errorf("there is no node %q in this cluster", l.Node)
 			}
 			return a.Print(l, func(row func(...any)) {
-				row("SLOT", "KEYS", "ONLY HERE", "OTHER NODES", "CODE")
+				row("SLOT", "KEYS", "ONLY HERE", "OTHER NODES", "CODE", base.IfEmpty("No slots were found on this node."))
 				for _, s := range l.Slots {
 					code := "not shared"
 					if s.Shared {

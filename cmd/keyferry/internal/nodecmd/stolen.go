@@ -41,7 +41,7 @@ remove NODE --stolen".`,
 }
 
 func theftRows(list []coverage.Theft, row func(...any)) {
-	row("NODE", "STOLEN", "SLOT", "MODE", "KEY", "TYPE", "ALSO ON", "DEALT WITH")
+	row("NODE", "STOLEN", "SLOT", "MODE", "KEY", "TYPE", "ALSO ON", "DEALT WITH", base.IfEmpty("No keys of stolen nodes were found."))
 	for _, t := range list {
 		for _, k := range t.Held {
 			dealt := "no"

@@ -18,7 +18,7 @@ func APITokensCommand(a *base.App) *cobra.Command {
 	list := func(c *cobra.Command, _ []string) error {
 		tokens, err := api.ListTokens.Call(c.Context(), a.Client(), api.Page{})
 		return a.Show(tokens, err, func(row func(...any)) {
-			row("ID", "ACCOUNT", "ROLES", "CREATED", "VALID UNTIL")
+			row("ID", "ACCOUNT", "ROLES", "CREATED", "VALID UNTIL", base.IfEmpty("No API tokens were found."))
 			for _, t := range tokens {
 				row(t.ID, t.Account, rolesText(t.Current), base.Ago(t.Created), tokenExpiry(t))
 			}

@@ -39,7 +39,8 @@ func approvalArg(_ *cobra.Command, args []string) (api.ApprovalRef, error) {
 }
 
 func approvalsTable(list []approvals.View, row func(...any)) {
-	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS")
+	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS",
+		base.IfEmpty("No requests were found."))
 	for _, v := range list {
 		row(v.ID, words.PolicyWord(v.Act), words.PlainPolicy(v.Object), v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v),
 			v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))

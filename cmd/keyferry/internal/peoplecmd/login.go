@@ -39,7 +39,7 @@ on offline nodes, as soon as they are back.`,
 				fmt.Fprintf(a.Err, "%s is offline; its sessions are not listed\n", node)
 			}
 			return a.Print(r, func(row func(...any)) {
-				row("NODE", "ID", "BROWSER", "ADDRESS", "BY", "LOGGED IN", "LAST SEEN")
+				row("NODE", "ID", "BROWSER", "ADDRESS", "BY", "LOGGED IN", "LAST SEEN", base.IfEmpty("No sessions were found."))
 				for _, s := range r.Sessions {
 					row(s.Node, s.ID, s.Browser, s.Address, s.Method, base.Ago(s.Began), base.Ago(s.Seen))
 				}
@@ -124,7 +124,7 @@ the device. Without an authenticator app, the password alone is enough.`,
 				out.Factors[i] = factorOutput(f)
 			}
 			return a.Print(out, func(row func(...any)) {
-				row("FACTOR", "NAME", "SINCE", "EXPIRES", "ID")
+				row("FACTOR", "NAME", "SINCE", "EXPIRES", "ID", base.IfEmpty("The account has no passkey and no authenticator app."))
 				for _, f := range r.Factors {
 					ends := "-"
 					if !f.Ends.IsZero() {

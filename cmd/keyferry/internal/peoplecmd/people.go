@@ -43,7 +43,7 @@ crypto-officer and crypto-user can be limited to some slots: crypto-user=payment
 func personRef(args []string) api.PersonRef { return api.PersonRef{Name: args[0]} }
 
 func peopleTable(list []people.Person, row func(...any)) {
-	row("ACCOUNT", "NAME", "ROLES", "STATE", "LOGIN WITH", "LAST LOGIN")
+	row("ACCOUNT", "NAME", "ROLES", "STATE", "LOGIN WITH", "LAST LOGIN", base.IfEmpty("No accounts were found."))
 	for _, p := range list {
 		last := "-"
 		if !p.LastLogin.IsZero() {

@@ -18,7 +18,7 @@ func CodesCommand(a *base.App) *cobra.Command {
 		Short: "Show who has each authentication code, how old it is, and when the slot was last activated",
 		Args:  cobra.NoArgs,
 		RunE: base.Call(a, api.ListHeldCodes, nil, func(list []custody.HeldCode, row func(...any)) {
-			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "")
+			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "", base.IfEmpty("No slots were found."))
 			for _, s := range list {
 				row(s.Slot, s.Node, base.ModeWord(s.Mode), heldBy(s), base.Ago(s.CodeSince), rotates(s), base.Ago(s.Opened)+" "+s.OpenedBy,
 					map[bool]string{true: "the token refuses the stored authentication code"}[s.CodeRefused])

@@ -27,7 +27,7 @@ func CustodiansCommand(a *base.App) *cobra.Command {
 		Short: "List custodians; set a custodian passphrase or register a smart card",
 		Args:  cobra.NoArgs,
 		RunE: base.Call(a, api.ListCustodians, nil, func(list []api.Custodian, row func(...any)) {
-			row("ACCOUNT", "SINCE", "PASSPHRASE SET", "SLOTS", "SMART CARDS")
+			row("ACCOUNT", "SINCE", "PASSPHRASE SET", "SLOTS", "SMART CARDS", base.IfEmpty("No custodians were found."))
 			for _, k := range list {
 				row(k.Account, k.Created, base.OrDash(k.Changed), strings.Join(k.Slots, ", "), strings.Join(k.Cards, ", "))
 			}
@@ -101,7 +101,7 @@ func custodianNeeds(a *base.App) *cobra.Command {
 			}
 			slices.SortStableFunc(list, func(a, b api.CustodianNeed) int { return cmp.Compare(a.Slot, b.Slot) })
 			return a.Print(list, func(row func(...any)) {
-				row("SLOT", "NODE", "FOR", "TAKEN PART", "ID", "")
+				row("SLOT", "NODE", "FOR", "TAKEN PART", "ID", "", base.IfEmpty("No slot waits for custodians."))
 				for _, n := range list {
 					row(n.Slot, n.Node, n.Purpose, strconv.Itoa(n.Have)+" of "+strconv.Itoa(n.Threshold), n.Request, n.Detail)
 				}

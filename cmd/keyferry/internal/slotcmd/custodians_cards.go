@@ -24,7 +24,7 @@ func custodianCards(a *base.App) *cobra.Command {
 }
 
 func custodianCardsTable(list []custody.Card, row func(...any)) {
-	row("CHECK VALUE", "CUSTODIAN", "SLOTS", "FOR BACKUPS", "")
+	row("CHECK VALUE", "CUSTODIAN", "SLOTS", "FOR BACKUPS", "", base.IfEmpty("No smart cards of custodians were found."))
 	for _, k := range list {
 		note := ""
 		if len(k.Stray) > 0 {

@@ -70,7 +70,7 @@ func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.Vie
 				done = append(done, v)
 			}
 			failed = append(failed, a.Print(done, func(row func(...any)) {
-				row("SLOT", "STATE", "CODE SET")
+				row("SLOT", "STATE", "CODE SET", base.IfEmpty("No slot was checked or changed."))
 				for _, v := range done {
 					row(v.Label, base.SlotStateWord(v.State), base.Ago(v.CodeSince))
 				}

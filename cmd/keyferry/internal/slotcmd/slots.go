@@ -55,7 +55,7 @@ func slotTable(list api.ListSlotsResponse, nodes []api.NodeStatus, row func(...a
 		offline[n.Name] = !n.Answers
 	}
 
-	row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
+	row("SLOT", "NODE", "MODE", "STATE", "SINCE", "", base.IfEmpty("No slots were found."))
 	for _, s := range list.Slots {
 		for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
 			seat := s.Seats[name]
