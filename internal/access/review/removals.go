@@ -84,7 +84,11 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 	}
 
 	if hasLastCopies && !withNode {
-		c.add(Next, subject, "It stays in the HSM with its keys.")
+		fate := "It stays in the HSM with its keys."
+		if seat.NoToken {
+			fate = "The HSM did not show it. If it still exists, it keeps its keys."
+		}
+		c.add(Next, subject, "%s", fate)
 	}
 
 	// An active token is listed just before it is removed.

@@ -51,12 +51,13 @@ For several nodes, one ID covers all, and is checked before the first of them re
 	})
 }
 
-// tokenLeft says what becomes of the token. The number of its keys is only known if the node has listed them.
+// tokenLeft says what becomes of the token. The number of its keys is only known if the node has listed them, and the token
+// may have been deleted since.
 func tokenLeft(l slots.Leaving) string {
 	if !l.Listed {
 		return fmt.Sprintf("%s in module %s was not changed. It is not known which keys are on it.", l.Serial, l.Module)
 	}
-	return fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, base.Count(l.Keys, "key"))
+	return fmt.Sprintf("%s in module %s was not changed. It was last seen with %s.", l.Serial, l.Module, base.Count(l.Keys, "key"))
 }
 
 // confirmRemovals refuses a script before the first of several nodes removes a slot. Otherwise only the last node would refuse, because

@@ -10,7 +10,7 @@ import (
 )
 
 func TestKeysThatWereNotListedAreNotCounted(t *testing.T) {
-	for listed, want := range map[bool]string{true: "with 0 keys", false: "not known which keys"} {
+	for listed, want := range map[bool]string{true: "last seen with 0 keys", false: "not known which keys"} {
 		if got := tokenLeft(slots.Leaving{Listed: listed}); !strings.Contains(got, want) {
 			t.Errorf("listed %t: %s", listed, got)
 		}
