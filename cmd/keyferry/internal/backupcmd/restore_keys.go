@@ -199,12 +199,12 @@ func restoreTable(open restore.Opened, q restoreFlags, row func(...any)) {
 				continue
 			}
 
-			result := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
+			result := map[string]string{keysync.ActionImport: "would be restored", keysync.ActionSkip: "skipped: exists",
 				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action]
 			why := k.Why
 			switch {
 			case k.Certificate && k.Selected:
-				result = "certificate restored"
+				result = "certificate would be restored"
 				why = ""
 			case k.Action != keysync.ActionImport || k.Selected:
 			case k.Skipped() != "":
