@@ -23,7 +23,7 @@ those that use the slot. The current code is tried once.`,
 				return err
 			}
 			view, err := api.ChangeCode.Call(c.Context(), a.Client(), api.ChangeCodeRequest{SlotRef: base.SlotRef(args), Old: old[0], New: code})
-			return showSlot(a, view, err)
+			return showCode(a, view, err, "changed")
 		},
 	}
 }

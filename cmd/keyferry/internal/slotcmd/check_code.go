@@ -24,7 +24,7 @@ func slotTry(a *base.App) *cobra.Command {
 		}
 		return api.TryCode.Call(ctx, a.Client(), q)
 	}
-	c := forGenerated(a, try, "check-code", "try", "Check that a token accepts the stored authentication code",
+	c := forGenerated(a, try, "check-code", "try", "accepted by the token", "Check that a token accepts the stored authentication code",
 		`Check that a token accepts the authentication code that this node stores. The node logs in once, as
 after a restart, so you find out before the next restart whether another program has changed the
 code. The node also does this automatically once a day.

@@ -16,7 +16,7 @@ func slotRotate(a *base.App) *cobra.Command {
 	rotate := func(ctx context.Context, slot api.SlotRef) (slots.View, error) {
 		return api.RotateCode.Call(ctx, a.Client(), slot)
 	}
-	return forGenerated(a, rotate, "rotate-code", "rotate", "Replace the generated authentication code of a slot",
+	return forGenerated(a, rotate, "rotate-code", "rotate", "replaced", "Replace the generated authentication code of a slot",
 		`Replace the generated authentication code of a slot on this node. Nobody sees the old or the new one.
 Applications that get the code from Keyferry get the new one; open sessions of others may break.`)
 }
@@ -33,8 +33,8 @@ func isKept(ctx context.Context, a *base.App, label string) (bool, error) {
 	return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == label && v.Kept }), err
 }
 
-// forGenerated is a command about one generated slot of this node, or all of them.
-func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.View, error), verb, released, short, long string) *cobra.Command {
+// forGenerated is a command about one generated slot of this node, or all of them. done says what has become of the code.
+func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.View, error), verb, released, done, short, long string) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:     verb + " [SLOT]",
@@ -51,13 +51,13 @@ func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.Vie
 			}
 			if !all {
 				view, err := one(args[0])
-				return showSlot(a, view, err)
+				return showCode(a, view, err, done)
 			}
 			list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 			if err != nil {
 				return err
 			}
-			done := []slots.View{}
+			handled := []slots.View{}
 			var failed []error
 			for _, v := range list.Here {
 				if v.Mode != fsm.Generated {
@@ -67,11 +67,11 @@ func forGenerated(a *base.App, act func(context.Context, api.SlotRef) (slots.Vie
 					failed = append(failed, err)
 					continue
 				}
-				done = append(done, v)
+				handled = append(handled, v)
 			}
-			failed = append(failed, a.Print(done, func(row func(...any)) {
+			failed = append(failed, a.Print(handled, func(row func(...any)) {
 				row("SLOT", "STATE", "CODE SET", base.IfEmpty("No slot was checked or changed."))
-				for _, v := range done {
+				for _, v := range handled {
 					row(v.Label, base.SlotStateWord(v.State), base.Ago(v.CodeSince))
 				}
 			}))

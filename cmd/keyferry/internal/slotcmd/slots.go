@@ -81,6 +81,14 @@ func showSlot(a *base.App, v slots.View, err error) error {
 	return a.Show(v, err, func(row func(...any)) { slotRows(v, row) })
 }
 
+// showCode is showSlot for a command that has done something with the slot's authentication code.
+func showCode(a *base.App, v slots.View, err error, done string) error {
+	return a.Show(v, err, func(row func(...any)) {
+		slotRows(v, row)
+		row("Code", done)
+	})
+}
+
 func slotRows(v slots.View, row func(...any)) {
 	row("Slot", v.Label)
 	row("Node", v.Node)
