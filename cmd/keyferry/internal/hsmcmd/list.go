@@ -62,9 +62,19 @@ func hsmTable(o hsms.Overview, row func(...any)) {
 			if t.Admin {
 				slot = "(identity of the node)"
 			}
-			row("", "", slot, t.Serial, state, todo(t.Next))
+			row("", "", slot, tokenName(t), state, todo(t.Next))
 		}
 	}
 
-	row(o.Text())
+	if o.Slots > 0 { // it counts only the tokens of slots
+		row(o.Text())
+	}
+}
+
+// tokenName returns the serial number of a token. One without a slot also gets its label, by which people know it.
+func tokenName(t hsms.Token) string {
+	if t.Slot != "" || t.Admin || t.Label == "" {
+		return t.Serial
+	}
+	return t.Serial + " (" + t.Label + ")"
 }
