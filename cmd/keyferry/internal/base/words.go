@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
@@ -31,6 +32,14 @@ func Ago(t time.Time) string {
 		return fmt.Sprintf("%d h ago", int(d.Hours()))
 	}
 	return fmt.Sprintf("%d days ago", int(d.Hours()/24))
+}
+
+// Period returns a duration exactly, such as "1 day" or "1 minute 30 seconds". One below a minute stays as it is typed: "30s".
+func Period(d time.Duration) string {
+	if d < time.Minute {
+		return d.String()
+	}
+	return fsm.PeriodWords(d)
 }
 
 // OrDash returns s, or a dash for an empty cell.

@@ -143,12 +143,13 @@ func readyRows(r coverage.Readiness, row func(...any)) {
 // lackWords is why a key is not ready: where it is, and where it is not and why.
 func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	if r.Key.Fingerprint == "" {
-		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?", timeout,
-			base.Printable(r.Slot))
+		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?",
+			base.Period(timeout), base.Printable(r.Slot))
 	}
 	var lacks []string
 	for _, l := range r.Missing {
 		lacks = append(lacks, l.Node+": "+l.Reason)
 	}
-	return base.Printable(fmt.Sprintf("after %s, the key %s is on %s, but %d are required. %s", timeout, cmp.Or(r.Key.Label, r.Key.ID), base.Count(len(r.Nodes), "node"), r.Wanted, strings.Join(lacks, "; ")))
+	return base.Printable(fmt.Sprintf("after %s, the key %s is on %s, but %d are required. %s",
+		base.Period(timeout), cmp.Or(r.Key.Label, r.Key.ID), base.Count(len(r.Nodes), "node"), r.Wanted, strings.Join(lacks, "; ")))
 }

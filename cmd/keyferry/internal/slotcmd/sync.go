@@ -237,7 +237,7 @@ func policyRows(p fsm.SyncPolicy, row func(...any)) {
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))
 	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
 	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
-	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
+	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + base.Period(p.Delay())}[p.Deletions > 0], "other nodes keep the key"))
 	row("Made non-extractable", map[bool]string{true: "yes: once all participating nodes have a key, Keyferry can never copy it again", false: "no"}[p.Seal])
 	if p.Seal {
 		row("Backed up first", map[bool]string{true: "yes, on another machine", false: "no: new keys will be in no backup, unless one is created in time"}[p.BackupFirst])
