@@ -202,6 +202,19 @@ func printDryRun(ctx context.Context, a *base.App, q api.SetSyncPolicyRequest) e
 	return a.Print(r.Second, nil)
 }
 
+// wayTexts says what becomes of keys that nodes lack.
+var wayTexts = map[coverage.WayState]string{
+	coverage.WayDue:      "to be copied automatically",
+	coverage.WayGoing:    "being copied",
+	coverage.WayReleases: "waiting for release",
+	coverage.WayRemoved:  "removed there, and waiting for a decision",
+	coverage.WayDeleted:  "deleted there, and to be deleted on the other nodes",
+	coverage.WayByHand:   "to be copied in package files",
+	coverage.WayBlocked:  `blocked: see "keyferry keys list --why"`,
+	coverage.WayByDevice: "to be copied by the HSMs",
+	coverage.WayWaits:    "waiting for the node that lacks them",
+}
+
 func policyTable(p keysync.SlotSync, row func(...any)) {
 	row("Slot", p.Slot)
 	policyRows(p.SyncPolicy, row)
@@ -213,7 +226,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 		row("Suggestion", strings.Join(p.Replicated, ", ")+" seem to use HSMs that copy keys themselves. If so: --sync device")
 	}
 	for _, state := range slices.Sorted(maps.Keys(p.Ways)) {
-		row("Keys that nodes lack", fmt.Sprintf("%d: %s", p.Ways[state], state))
+		row("Keys that nodes lack", fmt.Sprintf("%d, %s", p.Ways[state], cmp.Or(wayTexts[state], string(state))))
 	}
 	if p.By != "" {
 		row("Set", p.Set.UTC().Format(time.RFC3339)+" by "+words.ByWord(p.By))
