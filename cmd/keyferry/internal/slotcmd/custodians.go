@@ -86,7 +86,7 @@ func custodianChange(a *base.App) *cobra.Command {
 
 func setPassphrase(ctx context.Context, a *base.App, q api.SetCustodianPassphraseRequest) error {
 	r, err := api.SetCustodianPassphrase.Call(ctx, a.Client(), q)
-	return a.Show(r, err, func(row func(...any)) { row("Custodian", r.Account) })
+	return a.Show(r, err, func(row func(...any)) { row("The custodian passphrase of " + r.Account + " is set.") })
 }
 
 func custodianNeeds(a *base.App) *cobra.Command {
