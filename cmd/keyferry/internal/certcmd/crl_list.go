@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
@@ -78,7 +77,7 @@ func crlListRows(list []issuing.CRLStatus, row func(...any)) {
 
 		next := "-"
 		if !s.Current.NextUpdate.IsZero() {
-			next = s.Current.NextUpdate.UTC().Format(time.RFC3339)
+			next = s.Current.NextUpdate.UTC().Format("2006-01-02 15:04 UTC")
 		}
 		row(s.Slot, base.OrDash(s.Label), base.OrDash(s.Current.Number), next, s.Current.Entries, crlState(s))
 	}
