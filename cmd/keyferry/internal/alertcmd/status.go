@@ -151,7 +151,11 @@ func memberTable(s api.Status, overview *figures.Lines, row func(...any)) {
 	}
 	row("Cluster", name)
 	row("WebConf", s.WebConf)
-	row("TLS fingerprint", s.Fingerprint)
+	if s.Console.Serves(time.Now()) && s.Fingerprint != "" {
+		row("TLS fingerprint", s.Fingerprint+" (of the node's own certificate, not of the WebConf certificate)")
+	} else {
+		row("TLS fingerprint", s.Fingerprint)
+	}
 
 	if s.Ceremony == nil {
 		nodesTable(s, row)
