@@ -64,7 +64,7 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 		say("Answer only if you know who %s, and why: everybody who has enough answers gets the keys.", who)
 	}
 
-	where := "Compare it with the one that is shown there."
+	where := "If the request is from WebConf or another terminal, compare it with the number there."
 	if r.Do != card.Register { // anyone with a backup or a node's disk can write such a request, for a key of their own
 		where = "Look it up in the audit log of the cluster: if it is not there, the request may not be from a node."
 	}
