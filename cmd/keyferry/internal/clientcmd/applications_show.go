@@ -1,6 +1,7 @@
 package clientcmd
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,12 +38,20 @@ func appShow(a *base.App) *cobra.Command {
 func deliveryText(d fsm.Delivery) string {
 	text := d.Kind
 	if d.Kind == fsm.DeliverFile {
-		text = fmt.Sprintf("file, owner %s, group %s, mode %s", base.OrDash(d.Owner), base.OrDash(d.Group), d.Mode)
+		text = fmt.Sprintf("file, owned by %s, mode %s", ownerText(d), d.Mode)
 	}
 	if d.Manual {
 		text += ", also of manual and shared slots"
 	}
 	return text
+}
+
+func ownerText(d fsm.Delivery) string {
+	owner := cmp.Or(d.Owner, "the daemon's user")
+	if d.Group == "" {
+		return owner
+	}
+	return owner + " and the group " + d.Group
 }
 
 func stateText(s api.GetApplicationResponse, n string) string {
@@ -67,5 +76,5 @@ func stateText(s api.GetApplicationResponse, n string) string {
 	if why := s.States[n].NoCode; why != "" {
 		parts = append(parts, why)
 	}
-	return base.OrDash(strings.Join(parts, "; "))
+	return cmp.Or(strings.Join(parts, "; "), "nothing to report")
 }
