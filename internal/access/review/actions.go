@@ -124,10 +124,12 @@ func (c *comparison) compareIsolation(label string) {
 	}
 
 	people := c.Before.AudienceOf(label)
-	c.add(Programs, subject, "People and API tokens can use it only with a role that names it.")
+	excluded := ""
 	if len(people.Excluded) > 0 {
-		c.add(Programs, subject, "These accounts and their API tokens can no longer work with it: %s.", text.And(people.Excluded))
+		excluded = " These accounts and their API tokens can no longer work with it: " + text.And(people.Excluded) + "."
 	}
+
+	c.add(Programs, subject, "People and API tokens can use it only with a role that names it.%s", excluded)
 	if len(people.Members) == 0 {
 		c.add(Programs, subject, "No role names it yet, so nobody can activate it or work with its keys in WebConf until you give somebody one.")
 	}
