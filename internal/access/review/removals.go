@@ -148,7 +148,11 @@ func (c *comparison) listRemovedKey(act *fsm.BeginAct) {
 		c.add(Keys, "Slot "+act.Slot, "The key is also removed from %s, because that is the same token.", text.Some(others, maxNames))
 	}
 	if act.Detail != "" {
-		c.add(Final, "Deleted with its certificates", "%s.", strings.ToUpper(act.Detail[:1])+act.Detail[1:])
+		detail := strings.ToUpper(act.Detail[:1]) + act.Detail[1:]
+		if i := strings.LastIndex(detail, " from node/"); i >= 0 { // the audit log's names of nodes
+			detail = detail[:i] + strings.ReplaceAll(detail[i:], " node/", " ")
+		}
+		c.add(Final, "Deleted with its certificates", "%s.", detail)
 	}
 
 	last := map[string]fsm.Held{}
