@@ -47,6 +47,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 		names     string
 		key, from string
 		named     bool // it is for the keys that the request lists
+		several   bool // key has more than one name
 	}
 
 	var gains []gain
@@ -70,6 +71,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 			g.key = label(c)
 		} else if g.named && a.Act == "" {
 			g.key = text.Some(c.KeyNames, maxNames)
+			g.several = len(c.KeyNames) > 1
 		}
 		if slots[g] == nil {
 			gains = append(gains, g)
@@ -78,7 +80,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 	}
 
 	for _, g := range gains {
-		title := whichKeys(s, slots[g], g.key, g.from)
+		title := whichKeys(s, slots[g], g.key, g.from, g.several)
 		if g.key == "" && g.from == "" && (g.named || sendsKeys(a)) { // tokens keep their guards, and get more keys
 			title = "Keys of this request, in slot " + a.Slot
 		}
@@ -166,7 +168,7 @@ func describeChange(c access.Change) (phrase, []string) {
 }
 
 // whichKeys says which keys a change is about. The label "" stands for the slots that are created later.
-func whichKeys(s *fsm.State, slots []string, key, from string) string {
+func whichKeys(s *fsm.State, slots []string, key, from string, several bool) string {
 	later := slices.Contains(slots, "")
 	slots = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(label string) bool { return label == "" })
 	all := later
@@ -184,11 +186,16 @@ func whichKeys(s *fsm.State, slots []string, key, from string) string {
 		where = "slots " + text.And(slots)
 	}
 
+	noun := "Key"
+	if several {
+		noun = "Keys"
+	}
+
 	switch {
 	case key != "" && from != "":
-		return fmt.Sprintf("Key %s from slot %s, in %s", key, from, where)
+		return fmt.Sprintf("%s %s from slot %s, in %s", noun, key, from, where)
 	case key != "":
-		return fmt.Sprintf("Key %s in %s", key, where)
+		return fmt.Sprintf("%s %s in %s", noun, key, where)
 	case slices.Equal(slots, []string{from}):
 		return "Keys that come back to " + where
 	case from != "":
