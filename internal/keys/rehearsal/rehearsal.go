@@ -84,6 +84,9 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 	return r.Report, nil
 }
 
+// DomainStep is the name of the step that only slots with a key domain depend on.
+const DomainStep = "Create a key domain"
+
 func (r *rehearsal) steps(ctx context.Context) {
 	first := r.first
 	r.wrappingKeyStep(ctx)
@@ -102,7 +105,7 @@ func (r *rehearsal) steps(ctx context.Context) {
 	r.creates = len(keys) > 0
 	keys = append(keys, r.copySteps(ctx, keys)...)
 	r.backupSteps(ctx, keys)
-	r.step("Create a key domain", func() (string, error) { return "", r.domain(ctx) })
+	r.step(DomainStep, func() (string, error) { return "", r.domain(ctx) })
 }
 
 // step runs f and records its result. f returns a note for the case that it succeeds.

@@ -99,6 +99,9 @@ func (r ProbeReport) failedSteps(a *base.App, c *cobra.Command) error {
 	if len(failed) == 0 {
 		return nil
 	}
+	if len(failed) == 1 && failed[0].What == rehearsal.DomainStep {
+		return a.Found(c, "only the step %q has failed, which matters only for slots with a key domain", failed[0].What)
+	}
 	return a.Found(c, "the test has failed in %d of %s, first in %q", len(failed), base.Count(len(r.Steps), "step"), failed[0].What)
 }
 
