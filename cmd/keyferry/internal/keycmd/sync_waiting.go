@@ -36,13 +36,29 @@ a program has deleted on one node are listed with the time when the others delet
 					if k.Deletion.Undecided() {
 						state = "to be kept or deleted"
 					}
-					row(w.Slot, base.KeyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Deletion.On, ","), state, k.Reason+map[bool]string{true: "; once deleted, it " + k.BackedUp.Words()}[k.BackedUp.Status != ""])
+					row(w.Slot, base.KeyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Deletion.On, ","), state, "")
 				}
 			}
+			deletionNotes(list, row)
 		}),
 	}
 	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
 	return c
+}
+
+// deletionNotes explains each deletion below the table, because the text is too long for a column.
+func deletionNotes(list []keysync.Waiting, row func(...any)) {
+	for _, w := range list {
+		for _, k := range w.Deletions {
+			note := fmt.Sprintf("Key %s in slot %s: %s", base.KeyText(k.Key), w.Slot, k.Reason)
+			if k.BackedUp.Status != "" {
+				note += "; once deleted, it " + k.BackedUp.Words()
+			}
+
+			row("")
+			base.PrintParagraph("", note+".", row)
+		}
+	}
 }
 
 func syncRelease(a *base.App) *cobra.Command {
