@@ -102,10 +102,13 @@ func (s *State) meet(in incident) {
 func stay(why string) CredentialRule { return CredentialRule{Fate: Stays, Why: why} }
 
 const (
-	missedRevocation = "The node may have missed a revocation."
-	revokedSince     = "They may have been revoked after the backup was created."
-	ofTheCluster     = "They belong to the cluster, not to a node."
-	ofTheSlot        = "They belong to the slot, not to the person who added them. Revoke those that this person could have copied."
+	missedRevocation = "Somebody may have revoked one of these credentials on another node, without the remaining node " +
+		"learning of that."
+	revokedSince = "Somebody may have revoked one of these credentials after the backup was created, and the restored " +
+		"cluster would not know that."
+	ofTheCluster = "These credentials belong to the whole cluster, so they keep working on the remaining nodes."
+	ofTheSlot    = "A client belongs to its slot, and keeps working when the account that added it is disabled or removed. " +
+		"Revoke each client whose secret or private key the account's owner could have copied."
 )
 
 var credentialRules = map[Event]map[Credential]CredentialRule{
@@ -117,91 +120,136 @@ var credentialRules = map[Event]map[Credential]CredentialRule{
 }
 
 var afterTheft = map[Credential]CredentialRule{
-	Passwords:     stay("Ending them would lock everybody out. The node has their hashes, and saw those that were entered there: change them."),
-	Sessions:      stay("A session works only on its own node, and those on other nodes were not exposed."),
-	SecondFactors: stay("The node has only public keys, and secrets that are encrypted with the passwords."),
-	APITokens:     {Ends, "The node may have seen them.", 1, revokeTokensOf},
-	SigningTokens: {Ends, "The node may have seen them. Add each client again.", protocolCredentials, suspendClients(SigningTokens)},
-	SigningCerts:  stay("Their private keys never reach a node."),
-	Enrollments: stay("Their private keys never reach a node. If somebody has controlled the node, " +
-		"create new enrollment codes for the clients that enrolled or renewed there."),
-	EnrollmentCodes: {Ends, "The node may have shown or received them.", protocolCredentials, endEnrollmentCodes},
-	Invitations:     {Ends, "The node may have shown them.", 1, endInvitations},
-	PendingRequests: {Ends, "Those that were made there, name the node, or would create an API token, a client secret or an enrollment code. " +
-		"Its votes no longer count.",
+	Passwords: stay("Ending all passwords would lock everybody out. " +
+		"But the stolen node has the hashes of all passwords, and has seen the passwords that people entered on it. " +
+		"So have people change their passwords."),
+	Sessions: stay("A session works only on the node where the person logged in, so the thief cannot use the sessions on " +
+		"other nodes."),
+	SecondFactors: stay("The stolen node has only the public keys of passkeys. " +
+		"It has the secrets of authenticator apps only in encrypted form, each under its account's password."),
+	APITokens: {Ends, "All API tokens end, because scripts may have sent them to the stolen node.", 1, revokeTokensOf},
+	SigningTokens: {Ends, "All client secrets end, because HTTPS clients may have sent them to the stolen node. " +
+		"Revoke each client that had a secret, and add it again to get a new secret.", protocolCredentials, suspendClients(SigningTokens)},
+	SigningCerts: stay("A client's private key never reaches a node, so the thief does not have it."),
+	Enrollments: stay("A client's private key never leaves the client's machine. " +
+		"But if an attacker has controlled the node while it ran, enroll again, with new enrollment codes, the clients that " +
+		"enrolled or renewed their certificates on that node."),
+	EnrollmentCodes: {Ends, "All unused enrollment codes end, because the stolen node may have displayed them, or received them " +
+		"from a client.", protocolCredentials, endEnrollmentCodes},
+	Invitations: {Ends, "All unused invitations end, because the stolen node may have displayed them.", 1, endInvitations},
+	PendingRequests: {Ends, "A request ends if it was made on the stolen node, is about that node, or would create an API token, a " +
+		"client secret or an enrollment code. " +
+		"Other requests stay, but approvals that people gave on the stolen node no longer count.",
 		1, endRequestsOfThief},
-	RecoveryCodes:   stay("No node stores the code. Replace it if it was entered there while somebody controlled the node."),
-	CardsForBackups: stay("Their private keys never reach a node."),
-	ExportsOfKeys:   {Ends, "Somebody who controlled the node may have opened them.", ProtocolExports, closeExports},
+	RecoveryCodes: stay("No node stores the recovery code. " +
+		"Replace the code if somebody entered it on the stolen node while an attacker controlled that node."),
+	CardsForBackups: stay("A card's private key never leaves the card, so the thief does not have it."),
+	ExportsOfKeys:   {Ends, "All open exports end, because an attacker who controlled the stolen node may have opened them.", ProtocolExports, closeExports},
 }
 
 var afterForcedRecovery = map[Credential]CredentialRule{
-	Passwords: stay("People are needed to repair the cluster. The node may have missed changes, so an alert stays until the accounts are checked."),
-	Sessions: {Ends, "The node may have missed their end. Only the people who force the recovery stay logged in.",
+	Passwords: stay("People must be able to log in to repair the cluster. " +
+		"But the remaining node may have missed a change, such as the removal of an account. " +
+		"So an alert stays until you have checked the accounts."),
+	Sessions: {Ends, "The remaining node may have missed a change that ended a session, such as the disabling of an account. " +
+		"So everybody is logged out, except the people who force the recovery.",
 		protocolCredentials, endSessions},
-	SecondFactors:   stay("Without them, accounts would be weaker. Check them with the accounts."),
-	APITokens:       {Ends, missedRevocation, 1, revokeTokensOf},
-	SigningTokens:   {Suspended, missedRevocation, protocolCredentials, suspendClients(SigningTokens)},
-	SigningCerts:    {Suspended, missedRevocation, protocolCredentials, suspendClients(SigningCerts)},
-	Enrollments:     {Suspended, missedRevocation, protocolCredentials, suspendClients(Enrollments)},
-	EnrollmentCodes: {Ends, "They may have been used on another node.", protocolCredentials, endEnrollmentCodes},
-	Invitations:     {Ends, "They may have been used on another node.", protocolReusedNames, endInvitations},
-	PendingRequests: {Ends, "They may have been used, rejected or withdrawn on another node.", protocolCredentials, endRequests},
-	RecoveryCodes:   {Fate: Suspended, Why: "The code may have been replaced. It still opens backups, but they do not count until it is entered."},
-	CardsForBackups: {Fate: Suspended, Why: "They may have been replaced. They still open backups, but those do not count until the cards are checked."},
-	ExportsOfKeys: {Ends, "They may have been closed or used on another node, so their keys are recorded as possibly exported.",
+	SecondFactors: stay("Ending the second factors would leave the accounts protected only by passwords. " +
+		"When you check the accounts after the recovery, also check their second factors."),
+	APITokens:     {Ends, missedRevocation, 1, revokeTokensOf},
+	SigningTokens: {Suspended, missedRevocation, protocolCredentials, suspendClients(SigningTokens)},
+	SigningCerts:  {Suspended, missedRevocation, protocolCredentials, suspendClients(SigningCerts)},
+	Enrollments:   {Suspended, missedRevocation, protocolCredentials, suspendClients(Enrollments)},
+	EnrollmentCodes: {Ends, "All unused enrollment codes end, because a client may already have used one without the remaining " +
+		"node learning of that.", protocolCredentials, endEnrollmentCodes},
+	Invitations: {Ends, "All unused invitations end, because a machine may already have joined with one without the " +
+		"remaining node learning of that.", protocolReusedNames, endInvitations},
+	PendingRequests: {Ends, "All waiting requests end, because a request may already have been carried out, rejected or withdrawn " +
+		"without the remaining node learning of that.", protocolCredentials, endRequests},
+	RecoveryCodes: {Fate: Suspended, Why: "Somebody may have replaced the recovery code without the remaining node learning of that. " +
+		"The code that this node knows still opens backups. " +
+		"But Keyferry shows all keys as not backed up until you have entered that code, to prove that you still have it."},
+	CardsForBackups: {Fate: Suspended, Why: "Somebody may have replaced the cards without the remaining node learning of that. " +
+		"The cards that this node knows still open backups. " +
+		"But Keyferry shows all keys as not backed up until you have checked that the cluster lists the right cards."},
+	ExportsOfKeys: {Ends, "Somebody may have exported the keys on another node, without the remaining node learning of that. " +
+		"So Keyferry closes each open export, and lists its keys as possibly exported.",
 		ProtocolExports, doubtExports},
 }
 
 var afterRestore = map[Credential]CredentialRule{
-	Passwords: {Suspended, "Accounts may have been removed after the backup was created. All are disabled, except those of the people who restore.",
+	Passwords: {Suspended, "The backup may have accounts that were removed after it was created. " +
+		"So the restore disables all accounts, except those of the people who carry out the restore.",
 		1, disableOtherAccounts},
-	Sessions:        {Ends, "They were on the lost nodes. The people who restore log in again.", protocolCredentials, endSessions},
-	SecondFactors:   {Fate: Suspended, Why: "They are disabled with their accounts."},
-	APITokens:       {Ends, revokedSince, 1, revokeTokensOf},
-	SigningTokens:   {Suspended, revokedSince, protocolRestore, suspendClients(SigningTokens)},
-	SigningCerts:    {Suspended, revokedSince, protocolRestore, suspendClients(SigningCerts)},
-	Enrollments:     {Suspended, revokedSince, protocolRestore, suspendClients(Enrollments)},
-	EnrollmentCodes: {Ends, "They may have been used after the backup was created.", protocolRestore, endEnrollmentCodes},
-	Invitations:     {Ends, "They may have been used after the backup was created.", 1, endInvitations},
-	PendingRequests: {Ends, "They may have been decided after the backup was created.", 1, endRequests},
-	RecoveryCodes:   stay("The code has just opened the backup. If it was replaced later, replace it again."),
-	CardsForBackups: stay("They are needed to restore the keys."),
-	ExportsOfKeys: {Ends, "They may have been closed or used after the backup was created, so their keys are recorded as possibly exported.",
+	Sessions: {Ends, "Sessions existed only on the lost nodes. " +
+		"The people who carry out the restore have to log in again afterwards.", protocolCredentials, endSessions},
+	SecondFactors: {Fate: Suspended, Why: "A second factor cannot be used while its account is disabled, and works again when a security officer " +
+		"enables the account."},
+	APITokens:     {Ends, revokedSince, 1, revokeTokensOf},
+	SigningTokens: {Suspended, revokedSince, protocolRestore, suspendClients(SigningTokens)},
+	SigningCerts:  {Suspended, revokedSince, protocolRestore, suspendClients(SigningCerts)},
+	Enrollments:   {Suspended, revokedSince, protocolRestore, suspendClients(Enrollments)},
+	EnrollmentCodes: {Ends, "All enrollment codes that are unused in the backup end, because a client may have used one after " +
+		"the backup was created.", protocolRestore, endEnrollmentCodes},
+	Invitations: {Ends, "All invitations that are unused in the backup end, because a machine may have joined with one " +
+		"after the backup was created.", 1, endInvitations},
+	PendingRequests: {Ends, "All requests that were waiting in the backup end, because people may have approved or rejected them " +
+		"after the backup was created.", 1, endRequests},
+	RecoveryCodes: stay("The restored cluster uses the recovery code with which you opened the backup. " +
+		"If you had replaced that code after the backup was created, the restore has undone the replacement, so replace the code " +
+		"again."),
+	CardsForBackups: stay("If smart cards protect the backups, you need these cards to restore the keys."),
+	ExportsOfKeys: {Ends, "Somebody may have exported the keys after the backup was created, and the restored cluster would not " +
+		"know that. So Keyferry closes each open export, and lists its keys as possibly exported.",
 		ProtocolExports, doubtExports},
 }
 
 var afterRemoval = map[Credential]CredentialRule{
-	Passwords:       stay(ofTheCluster),
-	Sessions:        stay("A session works only on its own node, so only those on that node are gone."),
-	SecondFactors:   stay(ofTheCluster),
-	APITokens:       stay(ofTheCluster + " If others may get its disk or have controlled it, declare the node stolen instead."),
-	SigningTokens:   stay(ofTheCluster),
-	SigningCerts:    stay(ofTheCluster),
-	Enrollments:     stay(ofTheCluster),
-	EnrollmentCodes: stay("An enrollment code leads to the node that created it, so create another one for those of that node."),
-	Invitations:     {Ends, "The one with which it joined, so that it cannot join again.", protocolReusedNames, endInvitationOfNode},
-	PendingRequests: {Ends, "Those that were made there or name the node, since another machine can get its name. Its votes no longer count.",
+	Passwords: stay(ofTheCluster),
+	Sessions: stay("A session works only on the node where the person logged in. " +
+		"So only the people who were logged in on the removed node have to log in again, on another node."),
+	SecondFactors: stay(ofTheCluster),
+	APITokens: stay(ofTheCluster + " If an attacker may get the node's disk, or has controlled the node, remove the node with " +
+		"`--stolen` instead, which ends all API tokens."),
+	SigningTokens: stay(ofTheCluster),
+	SigningCerts:  stay(ofTheCluster),
+	Enrollments:   stay(ofTheCluster),
+	EnrollmentCodes: stay("A client enrolls at the node that created its enrollment code. " +
+		"So if the removed node created a code that is still unused, create a new code for that client on another node."),
+	Invitations: {Ends, "Only the invitation with which the removed node had joined ends, so that the node cannot use it to " +
+		"join again.", protocolReusedNames, endInvitationOfNode},
+	PendingRequests: {Ends, "A request ends if it was made on the removed node or is about that node, because another machine could " +
+		"later join under the same name. Other requests stay, but approvals that people gave on the removed node no longer count.",
 		protocolReusedNames, endRequestsAboutNode},
 	RecoveryCodes:   stay(ofTheCluster),
 	CardsForBackups: stay(ofTheCluster),
-	ExportsOfKeys:   stay("They belong to the slot, and end with its last token."),
+	ExportsOfKeys: stay("An export belongs to a slot, not to a node. " +
+		"The export ends only if the removed node had the slot's last token."),
 }
 
 var afterDisabling = map[Credential]CredentialRule{
-	Passwords:       {Fate: Suspended, Why: "That of the account, until it is enabled again. Reset it first if somebody else may know it."},
-	Sessions:        {Ends, "Those of the account, so that enabling it does not log anyone in.", protocolCredentials, endSessions},
-	SecondFactors:   {Fate: Suspended, Why: "Those of the account, until it is enabled again."},
-	APITokens:       {Ends, "Those of the account, since somebody else may have had it.", 1, revokeTokensOf},
-	SigningTokens:   stay(ofTheSlot),
-	SigningCerts:    stay(ofTheSlot),
-	Enrollments:     stay(ofTheSlot),
-	EnrollmentCodes: {Ends, "Those that the account has created, since it knows them.", protocolCredentials, endEnrollmentCodes},
-	Invitations:     {Ends, "Those that the account has created, since it knows them.", protocolCredentials, endInvitations},
-	PendingRequests: {Ends, "Those of the account. Its votes do not count while it is disabled.", protocolCredentials, endRequests},
-	RecoveryCodes:   stay("The code belongs to no account. Replace it if this person could have copied it."),
-	CardsForBackups: stay("They belong to no account. If this person keeps one, choose the cards again."),
-	ExportsOfKeys:   {Ends, "Those that the account has opened, since somebody else may have had it.", ProtocolExports, closeExports},
+	Passwords: {Fate: Suspended, Why: "The account's password does not work until the account is enabled again. " +
+		"If somebody else may know the password, reset it before you enable the account."},
+	Sessions: {Ends, "The account is logged out on all nodes. If the account is enabled again, its owner has to log in again.",
+		protocolCredentials, endSessions},
+	SecondFactors: {Fate: Suspended, Why: "The account's second factors do not work until the account is enabled again."},
+	APITokens: {Ends, "The account's API tokens end, because somebody who had taken over the account may have created or " +
+		"copied them.", 1, revokeTokensOf},
+	SigningTokens: stay(ofTheSlot),
+	SigningCerts:  stay(ofTheSlot),
+	Enrollments:   stay(ofTheSlot),
+	EnrollmentCodes: {Ends, "The unused enrollment codes that the account has created end, because the account's owner knows " +
+		"them.", protocolCredentials, endEnrollmentCodes},
+	Invitations: {Ends, "The unused invitations that the account has created end, because the account's owner knows them.",
+		protocolCredentials, endInvitations},
+	PendingRequests: {Ends, "The requests that the account has made end. " +
+		"The account's approvals of other people's requests do not count while the account is disabled.", protocolCredentials, endRequests},
+	RecoveryCodes: stay("The recovery code belongs to the cluster, not to an account. " +
+		"Replace the code if the account's owner could have copied it."),
+	CardsForBackups: stay("The cards belong to the cluster, not to an account. " +
+		"If the account's owner still has one of the cards, choose the cards for backups again, without that card."),
+	ExportsOfKeys: {Ends, "The exports that the account has opened end, because somebody who had taken over the account may have " +
+		"opened them.", ProtocolExports, closeExports},
 }
 
 // concerns reports whether the incident is about something that an actor has created. Only AccountDisabled is limited to some authors.
