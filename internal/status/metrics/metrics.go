@@ -32,60 +32,107 @@ func Handler(n *node.Node, source *situation.Source, console *webcert.Store, log
 
 // No gauge has a label for each key: there may be thousands, and monitoring systems should not learn their names.
 var (
-	gaugeInfo     = gauge("info", "Always 1; the labels have the name and version of this node.", "node", "version")
-	gaugeUptime   = gauge("uptime_seconds", "How long the daemon has been running.")
-	gaugeModule   = gauge("module_up", "1 if the PKCS#11 module is running on this node.", "module")
-	gaugeSealed   = gauge("sealed", "1 if the node is sealed: it does nothing until somebody unseals it.")
-	gaugeMember   = gauge("member", "1 if the node is in a cluster; 0 if it is new, sealed or removed.")
+	gaugeInfo = gauge("info",
+		"Always 1. The labels have the name of the reporting node and its version of Keyferry.", "node", "version")
+	gaugeUptime = gauge("uptime_seconds", "How long the daemon has been running.")
+	gaugeModule = gauge("module_up",
+		"1 if the PKCS#11 module is running on the reporting node.", "module")
+	gaugeSealed = gauge("sealed",
+		"1 if the reporting node is sealed: its node key is locked, and it does nothing until somebody runs keyferry unseal.")
+	gaugeMember = gauge("member",
+		"1 if the reporting node is in a cluster. 0 if it has not joined one yet, is sealed, or was removed from its cluster.")
 	gaugeProblems = gauge("problems",
-		"Problems that keyferry status lists. bad: something fails now, or a key may be lost; warn: something will fail.", "severity")
+		"Number of problems that keyferry status lists. severity=\"bad\" counts urgent ones: "+
+			"something fails now, or a key may be lost. severity=\"warn\" counts warnings: something will fail unless you act.", "severity")
 	gaugeProblem = gauge("problem",
-		"Problems that keyferry status lists by kind, and by the node that they concern, if any. Left out if there are none.", "kind", "node", "severity")
-	gaugeQuorum      = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
-	gaugeLeader      = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
-	gaugeOnline      = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
+		"Number of urgent problems and warnings of each kind that keyferry status lists. "+
+			"The label node names the node that has the problem, and is empty if the problem is not about one node. "+
+			"Left out for kinds without problems.", "kind", "node", "severity")
+	gaugeQuorum = gauge("cluster_quorum",
+		"1 if the reporting node reaches a majority of the cluster. "+
+			"Without a majority, the cluster's accounts, slots and settings cannot be changed.")
+	gaugeLeader = gauge("cluster_leader",
+		"1 for the node that is the cluster's leader, and 0 for the others. Without a majority, there is no leader.", "node")
+	gaugeOnline = gauge("node_answers",
+		"1 if the node in the label answers the reporting node.", "node")
 	gaugeSlotOpen    = gauge("slot_open", "1 if the slot is active on the node, so that its keys can be listed, sent and received there.", "slot", "node")
-	gaugeDeactivated = gauge("slot_deactivated", "1 if the slot is closed on the node on purpose: it was deactivated, or is that of a root CA.", "slot", "node")
-	gaugeOverdue     = gauge("overdue_seconds", "How long a node has been unable to determine or report something: "+
-		"the keys or state of a slot, audit entries, receipts, or the restart of an application. Left out if nothing is overdue.", "node", "what", "name")
-	gaugeUnlisted = gauge("keys_unlisted", "Keys of the slot on the node beyond the limit of a slot. Left out if there are none.", "slot", "node")
-	gaugeReady    = gauge("slot_keys",
-		"Keys of the slot. ready=\"true\": on as many nodes as the slot requires. Accepted keys that are not are left out.", "slot", "ready")
+	gaugeDeactivated = gauge("slot_deactivated",
+		"1 if the slot is closed on the node on purpose: "+
+			"a person has deactivated it, or it is the slot of a root CA, which stays closed until it has to sign.", "slot", "node")
+	gaugeOverdue = gauge("overdue_seconds",
+		"How long the node has been failing to find out something, or to report it to the other nodes. "+
+			"The label \"what\" says what is overdue, such as the list of a slot's keys (keys) or audit entries (audit), and \"name\" "+
+			"has the slot or application. Left out if nothing is overdue.", "node", "what", "name")
+	gaugeUnlisted = gauge("keys_unlisted",
+		"Number of keys on the node's token that Keyferry neither shows nor copies, because the slot has more keys than a "+
+			"slot may have. Left out if there are none.", "slot", "node")
+	gaugeReady = gauge("slot_keys",
+		"Number of keys in the slot that are (ready=\"true\") or are not (ready=\"false\") on as many nodes as the slot "+
+			"requires. A key on too few nodes is not counted if a person has accepted that it stays in its HSM.", "slot", "ready")
 	gaugeStays = gauge("keys_staying",
-		"Keys of the slot that cannot be copied to nodes that lack them. accepted=\"true\": a person has accepted that.", "slot", "accepted")
-	gaugeReadyNodes = gauge("slot_ready_nodes", "On how many nodes a key of the slot must be to count as ready.", "slot")
-	gaugeKeys       = gauge("keys", "Keys of the slot by their state on the node. States without keys are left out.", "slot", "node", "state")
-	gaugeAlone      = gauge("keys_alone", "Keys that would be lost with the node, because no other has them; without accepted ones.", "slot", "node")
-	gaugeGap        = gauge("gap_age_seconds", "Age of the oldest gap that nobody has accepted. Left out if there is none.", "slot", "state")
-	gaugePackages   = gauge("packages_underway", "Packages that a receiver has not imported yet, but still can.", "slot")
+		"Number of keys in the slot that cannot be copied to the nodes that lack them, such as non-extractable keys. "+
+			"accepted=\"true\" counts those for which a person has accepted that they stay in their HSM.", "slot", "accepted")
+	gaugeReadyNodes = gauge("slot_ready_nodes",
+		"Number of nodes that must have a key of this slot before keyferry_slot_keys counts the key as ready.", "slot")
+	gaugeKeys = gauge("keys",
+		"Number of the slot's keys that have this state on the node, such as present or missing. "+
+			"Left out for states that no key has.", "slot", "node", "state")
+	gaugeAlone = gauge("keys_alone",
+		"Number of the slot's keys whose only copy is on this node's token. "+
+			"A key is not counted if a person has accepted that it stays in its HSM.", "slot", "node")
+	gaugeGap = gauge("gap_age_seconds",
+		"The longest time for which a node has lacked a key of the slot, or has had an incomplete copy, by the key's state "+
+			"on that node. A missing key is not counted if a person has accepted that it stays in its HSM. "+
+			"Left out if no node lacks anything.", "slot", "state")
+	gaugePackages = gauge("packages_underway",
+		"Number of the slot's key packages that have not expired, and that a receiving node has yet to import.", "slot")
 
-	gaugeBackup   = gauge("backup_age_seconds", "Age of the last good backup that the node has stored there. Left out if there is none.", "node", "target")
+	gaugeBackup = gauge("backup_age_seconds",
+		"Age of the last good backup that the node has stored in the destination that the label target names. "+
+			"Left out if the node has no good backup there.", "node", "target")
 	gaugeBackedUp = gauge("backup_ok",
-		"1 if the last attempt of the node to store a backup there succeeded, and it still finds its backups there.", "node", "target")
-	gaugeDrill    = gauge("backup_drill_age_seconds", "Age of the last drill that passed with the current recovery code and cards. Left out if there is none.")
-	gaugeRestored = gauge("backup_keys", "Keys of the slot by how well stored backups restore them. States without keys are left out.", "slot", "state")
+		"1 if the node's last attempt to store a backup in the destination (target) succeeded, and the node still finds its "+
+			"backups in that destination.", "node", "target")
+	gaugeDrill = gauge("backup_drill_age_seconds",
+		"Time since a drill (a test of a backup) last passed with the current recovery code and smart cards. "+
+			"Left out if no such drill has passed.")
+	gaugeRestored = gauge("backup_keys",
+		"Number of the slot's keys in each backup state, such as backed-up, outdated or missing. "+
+			"Left out for states that no key has.", "slot", "state")
 	gaugeComplete = gauge("backup_complete",
-		"1 if stored backups restore all keys, slot settings and authentication codes as they are now. "+
-			"where=\"elsewhere\": with backups on other machines alone.", "where")
+		"1 if the backups would restore all keys, slot settings and authentication codes as they are now. "+
+			"where=\"anywhere\" considers all backups, and where=\"elsewhere\" only those that are not on the machines of nodes.", "where")
 
 	gaugeInterval = gauge("backup_interval_seconds", "Planned time between two backups of a node.")
-	gaugeCodeAge  = gauge("backup_code_age_seconds", "Time since the recovery code or the cards were last set. Left out if there is no recovery code.")
+	gaugeCodeAge  = gauge("backup_code_age_seconds",
+		"Time since the recovery code, or the smart cards that protect the backups, were last set. "+
+			"Left out if the cluster has no recovery code.")
 
 	gaugeExpiry = gauge("certificate_expiry_timestamp_seconds",
-		"When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
-	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. "+
-		"Left out if none is known.", "slot")
-	gaugeRenewals = gauge("slot_certificates", "Keys of the slot whose certificate is due for renewal (expiring), "+
-		"has expired in the last 30 days (expired), or has an expiry that is not known (unknown). Left out if there are none.", "slot", "state")
+		"When one of Keyferry's own certificates expires. "+
+			"The label kind is owner for the cluster's owner certificate (node is then empty), identity for a node's identity "+
+			"certificate, or tls for the reporting node's TLS certificate.", "kind", "node")
+	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds",
+		"The earliest expiry among the slot's CA certificates that are still valid. "+
+			"Left out if Keyferry knows no such certificate in the slot.", "slot")
+	gaugeRenewals = gauge("slot_certificates",
+		"Number of the slot's keys whose certificate is due for renewal (state=\"expiring\"), has expired in the last 30 "+
+			"days (\"expired\"), or has an expiry that Keyferry does not know (\"unknown\"). Left out for states that no key has.", "slot", "state")
 
 	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds",
-		"When WebConf's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
+		"When the certificate that you have given WebConf in a file expires. "+
+			"0 if the files of that certificate have not been usable since the daemon started. "+
+			"Left out if WebConf has no such certificate configured.")
 
-	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the client since it started.", "client")
-	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. "+
-		"client is empty where the credentials are not known. Each client has about 20 series, which begin at 0.", "client", "code")
-	counterCalls = gauge("module_calls_total", "PKCS#11 calls that this node has made to the module since it started it, "+
-		"for requests and background work together.", "module")
+	counterSigned = gauge("signatures_total",
+		"Signatures that the reporting node has created for the client since the daemon started.", "client")
+	counterRefused = gauge("signing_refused_total",
+		"Requests for signatures that the reporting node has refused since the daemon started, by client and error code. "+
+			"The label client is empty if the caller's credentials belong to no known client. "+
+			"Each client has about 20 series, one for each error code, which begin at 0.", "client", "code")
+	counterCalls = gauge("module_calls_total",
+		"PKCS#11 calls that the reporting node has made to the module since the node started that module. "+
+			"This includes both calls for requests and calls for background work.", "module")
 	counters = []*prometheus.Desc{counterSigned, counterRefused, counterCalls}
 )
 
