@@ -181,7 +181,7 @@ func (p *place) prepare(t *testing.T) {
 	}
 }
 
-const unproved = "Secret keys cannot prove themselves in a YubiHSM 2, so they are not copied."
+const unproved = "Secret keys are not copied to or from a YubiHSM 2, because Keyferry cannot test there that a copy is the same key as its original."
 
 // send tries all keys, and says which classes arrived and why others did not.
 func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
@@ -190,11 +190,11 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 	scheme := hsm.CommonScheme(sends, receives)
 	switch {
 	case len(sends) == 0:
-		return "", []string{"It does not wrap keys for others."}
+		return "", []string{"The sending HSM cannot wrap keys by any method that Keyferry uses between HSMs."}
 	case len(receives) == 0:
-		return "", []string{"It does not unwrap keys of others."}
+		return "", []string{"The receiving HSM cannot unwrap keys by any method that Keyferry uses between HSMs."}
 	case scheme == "":
-		return "", []string{"They wrap keys in different ways."}
+		return "", []string{"The two HSMs have no method of wrapping keys in common."}
 	}
 
 	r := to.receives[scheme]
@@ -222,7 +222,7 @@ func (p *place) send(t *testing.T, to *place) (arrived string, why []string) {
 	var incoming []hsm.Incoming
 	for i, w := range wrapped {
 		if w.Err != nil {
-			why = append(why, "It does not wrap private keys: `"+pkcs11Name(w.Err.Detail)+"`.")
+			why = append(why, "The sending HSM refuses to wrap private keys, with the error `"+pkcs11Name(w.Err.Detail)+"`.")
 			continue
 		}
 		k := p.keys[i]
