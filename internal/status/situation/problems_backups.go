@@ -31,7 +31,7 @@ var (
 	noBackups = define(Kind{Code: "no_backups", severity: Info, Plain: true, link: showBackups, visible: backupStored,
 		Says: "There are no backups of this cluster."})
 	codeOutdated = define(Kind{Code: "recovery_code_outdated", severity: Warn, Plain: true, link: showBackups,
-		Says:   "The recovery code does not know the new owner of the cluster.",
+		Says:   "The owner key of the cluster was replaced, and the recovery code has not been entered since.",
 		remedy: "No backup that can be restored is created until a security officer has entered the recovery code again."})
 )
 
@@ -222,7 +222,7 @@ var (
 			"A directory counts if it is on NFS, SMB or CephFS; for other remote disks, set other_machine. " +
 			"Or carry a download away, and record its place with keyferry backup drill FILE --kept-at PLACE."})
 	restoreBlocked = define(Kind{Code: "restore_not_possible", severity: Warn, link: showBackups, visible: backupsKnown,
-		Says: "The people or smart cards do not suffice to restore the cluster.",
+		Says: "There are too few people or smart cards to restore the cluster from its backups.",
 		remedy: "Add the people who are missing, and let them replace their temporary passwords. " +
 			"Or change the policy, or choose the smart cards again. A backup follows automatically."})
 	stateNotBackedUp = define(Kind{Code: "state_not_backed_up", severity: Warn, Plain: true, link: showPending, visible: backupsKnown, causes: failedBackups,

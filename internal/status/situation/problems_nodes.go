@@ -104,7 +104,7 @@ var (
 		remedy: "It gets no updates and does not lead the cluster. Check the disk with its data_dir, and whether its file system is frozen or read-only. " +
 			"The node continues automatically when the disk works again."})
 	clockDiffers = define(Kind{Code: "clock_differs", severity: Warn, Plain: true, link: showNodes, visible: clockComparable,
-		Says:   "The clock of {node} differs from that of another node, or is before the audit log of an offline machine.",
+		Says:   "The clock of {node} differs from that of another node, or, on an offline machine, is earlier than an entry of the audit log.",
 		plural: "The clocks of {nodes} differ from that of this node.",
 		remedy: "With this difference no node can join, and if it reaches five minutes, no keys are copied between the two nodes. " +
 			"Use the same time source on all nodes."})
