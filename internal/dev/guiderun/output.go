@@ -27,7 +27,6 @@ var varying = []string{
 	`\b[0-9a-f]{4}(?: [0-9a-f]{4}){3,}\b`,                                 // check values
 	`\b[0-9a-f]{8,}\b|\b[0-9A-F]{8,}\b|\b[a-z2-7]{26}\b|\b[A-Z2-7]{26}\b`, // digests, serial numbers and IDs
 	`\b\d+(?:\.\d+)? ?(?:ms|s|seconds?|bytes|[kKMG]i?B)\b|\b\d+m\d+s\b`,   // short durations, and sizes
-	`\bjust now\b|\b\d+ min ago\b|\ba moment\b|\b\d\d:\d\d UTC\b`,
 	`\b(?:entry|process) (\d+)`,
 	`\bonline +(leader|yes)\b`,
 	`^Leader +(node\d)`,
@@ -71,7 +70,8 @@ func (c comparison) sameLine(shown, real string) bool {
 }
 
 func splitLines(text string) []string {
-	if text = strings.Trim(text, "\n"); text == "" {
+	text = strings.Trim(text, "\n")
+	if text == "" {
 		return nil
 	}
 	return strings.Split(text, "\n")

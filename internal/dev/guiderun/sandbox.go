@@ -78,7 +78,7 @@ func furnish() error {
 		install -D -t "$1/local/bin" system/systemctl system/sudo`, "sh", programs(), filepath.Dir(os.Getenv(programVariable)))
 }
 
-// command runs a program outside the machines.
+// command runs a program outside the machines. It does not wrap the error, because Main prints nothing for an exec.ExitError.
 func command(name string, args ...string) error {
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %q: %s: %s", name, args, err.Error(), out)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,17 +16,18 @@ var secrets = []string{
 	`(?m)^PIN: +([A-Z2-7]{26})$`,
 }
 
-// longestSecret is the length at which a code in a page is cut off.
+// longestSecret is the length of the longest code that a page shows whole.
 const longestSecret = 64
 
 // disguise replaces each code by one that looks like it.
 func disguise(out string, more []string) string {
-	for _, pattern := range append(more[:len(more):len(more)], secrets...) {
+	for _, pattern := range slices.Concat(more, secrets) {
 		out = replace(regexp.MustCompile(pattern), out, lookalike)
 	}
 	return out
 }
 
+// lookalike returns the same text for the same code, so that a code that is printed twice still matches.
 func lookalike(code string) string {
 	random := rand.New(rand.NewChaCha8(sha256.Sum256([]byte(code))))
 	other := strings.Map(func(r rune) rune {

@@ -48,7 +48,7 @@ func (s *Start) enter(w *World) {
 			"sh", filepath.Join(dir, s.Name), w.dir, archive))
 	}
 
-	lock.Close()
+	lock.Close() // other scenarios need not wait while this one boots
 	s.Resume(w)
 }
 
