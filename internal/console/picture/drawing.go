@@ -64,6 +64,7 @@ const (
 	iconSpace  = iconSize + 6
 	padding    = 10 // between the edge of a box and what is in it
 	inset      = 6  // between a frame and what is in it
+	gap        = 12 // between neighbors
 	cardHeight = 50 // of a box with a name and a state
 	pillHeight = 30 // of a box with one line
 	baseline   = 4  // below the middle of a line of text

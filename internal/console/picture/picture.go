@@ -141,6 +141,25 @@ func (c Cluster) slotsByHSM() []Thing {
 	return slices.SortedStableFunc(slices.Values(c.Slots), func(a, b Thing) int { return cmp.Compare(hsm(a), hsm(b)) })
 }
 
+// A run holds the tokens of a node that are in one HSM, and have no token of another HSM between them.
+type run []Token
+
+// runs returns the tokens of a node in the order of the slots. Each run gets the frame of its HSM.
+func (c Cluster) runs(n Node) (list []run) {
+	for _, slot := range c.Slots {
+		t, has := n.token(slot.Name)
+		if !has {
+			continue
+		}
+
+		if len(list) == 0 || list[len(list)-1][0].HSM.Name != t.HSM.Name {
+			list = append(list, nil)
+		}
+		list[len(list)-1] = append(list[len(list)-1], t)
+	}
+	return list
+}
+
 // slotsOf returns the slots of the picture that a program uses.
 func (c Cluster) slotsOf(p Program) (names []string) {
 	for _, slot := range c.Slots {
@@ -151,10 +170,10 @@ func (c Cluster) slotsOf(p Program) (names []string) {
 	return names
 }
 
-// shownPrograms keeps the programs in the worst state, and puts the others into one box.
+// shownPrograms returns at most maxPrograms. If there are more, those in the best state share the last box.
 func (c Cluster) shownPrograms() []Program {
 	if len(c.Programs) <= maxPrograms {
-		return slices.Clone(c.Programs)
+		return c.Programs
 	}
 
 	all := slices.SortedStableFunc(slices.Values(c.Programs), func(a, b Program) int { return severity(b.Mark) - severity(a.Mark) })

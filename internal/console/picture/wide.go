@@ -16,7 +16,6 @@ const (
 	nodesWidth       = 848 // of the most nodes, with their gaps
 	destinationWidth = 204
 	destinationGap   = 40 // for the lines from the nodes
-	gap              = 12 // between neighbors
 )
 
 // wide is the drawing with a column for each node, and a row for each slot.
@@ -69,24 +68,6 @@ func sizeClass(width int) string {
 		return "size-l"
 	}
 	return "size-xl"
-}
-
-// A run holds the tokens of a node that are in one HSM, and have no token of another HSM between them.
-type run []Token
-
-func (c Cluster) runs(n Node) (list []run) {
-	for _, slot := range c.Slots {
-		t, has := n.token(slot.Name)
-		if !has {
-			continue
-		}
-
-		if len(list) == 0 || list[len(list)-1][0].HSM.Name != t.HSM.Name {
-			list = append(list, nil)
-		}
-		list[len(list)-1] = append(list[len(list)-1], t)
-	}
-	return list
 }
 
 // placeRows gives each slot its row, with room above it if an HSM begins there on some node. It returns the lower edge of the nodes.
