@@ -27,7 +27,12 @@ the others are still shown, followed by the reason, and the exit status is 1.`,
 }
 
 func storedTable(files []backups.Stored, row func(...any)) {
-	row("DESTINATION", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE", base.IfEmpty("No backups were found."))
+	none := base.IfEmpty("No backups were found.")
+	if len(files) > 0 { // without rows, they all stand for destinations that have failed
+		none = "No backups were found, but not all destinations could be read."
+	}
+
+	row("DESTINATION", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE", none)
 	for _, f := range files {
 		switch {
 		case f.File == "": // the command's error gives the cause

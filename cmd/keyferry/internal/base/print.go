@@ -90,8 +90,8 @@ func (a *App) PrintTable(table func(row func(cells ...any))) error {
 
 	w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
 	for i, texts := range rows {
-		isLast := i+1 == len(rows) || len(rows[i+1]) < 2 // a blank line or a sentence ends a table
-		if sentences[i] != "" && isLast && a.writesToTerminal() {
+		endsTable := i+1 == len(rows) || len(rows[i+1]) < 2 // a blank line or a sentence ends a table
+		if sentences[i] != "" && endsTable && a.writesToTerminal() {
 			texts = []string{Printable(string(sentences[i]))}
 		}
 		fmt.Fprintln(w, strings.Join(texts, "\t"))
