@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/backups/change"
 	"github.com/keyferry/keyferry/internal/backups/sheet"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -194,7 +195,7 @@ func confirmRecoveryCode(c *base.Call) error {
 	}
 
 	effect := "Nodes now create backups."
-	if s := c.Member.State(); s.Cluster.Next != nil || s.Backup.Code.Owner != fsm.CertificateHash(s.Cluster.Owner) {
+	if s := c.Member.State(); s.Cluster.Next != nil || !catalog.Possible(s) {
 		effect = "It has not confirmed the new owner of the cluster: enter it again once all nodes have their new certificates, or backups stop."
 	}
 	return c.Done(next, "The recovery code is correct. "+effect+" Check value: "+fsm.CheckValue(now))
