@@ -337,7 +337,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 	b.follow(repair(testCode)).wants(t, http.StatusOK, "is now stored on node2")
 
 	const last = "Keys that no other node has: root"
-	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "stays in the HSM") {
+	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "is not deleted from the HSM") {
 		t.Errorf("removing one of two copies: %s", r.text())
 	}
 	both := slot + "/remove?on=node1&on=node2"

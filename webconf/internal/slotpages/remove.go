@@ -44,7 +44,7 @@ func removeSlot(c *base.Call) error {
 	if err != nil {
 		return c.ShowAgain(f, "", err, showSlotAction("remove"))
 	}
-	return c.Done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s",
+	return c.Done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s was not changed. %s",
 		label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
 }
 
