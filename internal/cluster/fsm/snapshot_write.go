@@ -32,51 +32,29 @@ func putAll[V any](w *recordWriter, kind string, m map[string]V) {
 func WriteSnapshot(s *State, to io.Writer) error {
 	out := bufio.NewWriter(to)
 	w := &recordWriter{enc: json.NewEncoder(out)}
+
 	w.put(record{Type: "format", Value: s.format()})
 	w.put(record{Type: "index", Value: s.Index})
 	w.put(record{Type: "cluster", Value: s.Cluster})
 	putAll(w, "node", s.Nodes)
 	putAll(w, "trust", s.Trust)
 	putAll(w, "invite", s.Invites)
-	for _, label := range sorted(s.Slots) {
-		w.putSlot("slot", label, s.Slots[label])
-	}
-	for _, id := range sorted(s.Removed) {
-		w.putSlot("removed", id, s.Removed[id])
-	}
+
+	s.encodeSlots(w)
 	s.encodeKeys(w)
-	for _, id := range sorted(s.Packages) {
-		p := s.Packages[id]
-		receipts, refusals := p.Receipts, p.Refusals
-		p.Receipts, p.Refusals = nil, nil
-		w.put(record{Type: "package", Key: id, Value: p})
-		putAll(w, "receipt", receipts)
-		putAll(w, "refusal", refusals)
-	}
+	s.encodePackages(w)
+
 	putAll(w, "account", s.Accounts)
 	putAll(w, "custodian", s.Custodians)
 	putAll(w, "app", s.Apps)
 	putAll(w, "signing-client", s.SigningClients)
 	putAll(w, "delivered", s.Delivered)
 	putAll(w, "policy", s.Policies)
-	for _, id := range sorted(s.Approvals) {
-		a := s.Approvals[id]
-		if a.Reason != "" {
-			a.Result = ""
-		}
-		w.put(record{Type: "approval", Key: id, Value: a})
-	}
+	s.encodeApprovals(w)
+
 	putAll(w, "act", s.Acts)
-	w.put(record{Type: "audit-base", Value: s.AuditBase})
-	for _, e := range s.Audit {
-		if e.Reason != "" {
-			e.Detail = ""
-		}
-		w.put(record{Type: "audit", Value: e})
-	}
-	for _, c := range s.Checkpoints {
-		w.put(record{Type: "checkpoint", Value: c})
-	}
+	s.encodeAudit(w)
+
 	putAll(w, "signer", s.Signers)
 	w.put(record{Type: "settings", Value: s.Settings})
 	w.put(record{Type: "lease", Value: s.Lease})
@@ -89,6 +67,7 @@ func WriteSnapshot(s *State, to io.Writer) error {
 	for _, c := range s.Issued {
 		w.put(record{Type: "issued", Value: c})
 	}
+
 	s.encodeCRLs(w)
 	s.encodeLost(w)
 	putAll(w, "export", s.Exports)
@@ -97,6 +76,64 @@ func WriteSnapshot(s *State, to io.Writer) error {
 	s.encodeNotices(w)
 	putAll(w, "destination", s.Destinations)
 	putAll(w, "recipient", s.Recipients)
+	s.encodeEscrow(w)
+
+	w.put(record{Type: "end", Value: w.count})
+	if w.err != nil {
+		return w.err
+	}
+	return out.Flush()
+}
+
+// encodeSlots writes the slots, and then those that were removed.
+func (s *State) encodeSlots(w *recordWriter) {
+	for _, label := range sorted(s.Slots) {
+		w.putSlot("slot", label, s.Slots[label])
+	}
+	for _, id := range sorted(s.Removed) {
+		w.putSlot("removed", id, s.Removed[id])
+	}
+}
+
+// encodePackages writes each package, followed by its receipts and refusals.
+func (s *State) encodePackages(w *recordWriter) {
+	for _, id := range sorted(s.Packages) {
+		p := s.Packages[id]
+		receipts, refusals := p.Receipts, p.Refusals
+		p.Receipts, p.Refusals = nil, nil
+		w.put(record{Type: "package", Key: id, Value: p})
+		putAll(w, "receipt", receipts)
+		putAll(w, "refusal", refusals)
+	}
+}
+
+// encodeApprovals writes the requests. It leaves out a result that the reader words again from its reason.
+func (s *State) encodeApprovals(w *recordWriter) {
+	for _, id := range sorted(s.Approvals) {
+		a := s.Approvals[id]
+		if a.Reason != "" {
+			a.Result = ""
+		}
+		w.put(record{Type: "approval", Key: id, Value: a})
+	}
+}
+
+// encodeAudit writes the log and its checkpoints. It leaves out a detail that the reader words again from its reason.
+func (s *State) encodeAudit(w *recordWriter) {
+	w.put(record{Type: "audit-base", Value: s.AuditBase})
+	for _, e := range s.Audit {
+		if e.Reason != "" {
+			e.Detail = ""
+		}
+		w.put(record{Type: "audit", Value: e})
+	}
+	for _, c := range s.Checkpoints {
+		w.put(record{Type: "checkpoint", Value: c})
+	}
+}
+
+// encodeEscrow writes the escrow, if there is one, followed by its keys.
+func (s *State) encodeEscrow(w *recordWriter) {
 	if !s.Escrow.IsZero() {
 		e := s.Escrow
 		e.Keys, e.Replacements = nil, nil
@@ -104,11 +141,6 @@ func WriteSnapshot(s *State, to io.Writer) error {
 		putAll(w, "escrowed", s.Escrow.Keys)
 		putAll(w, "escrow-replacement", s.Escrow.Replacements)
 	}
-	w.put(record{Type: "end", Value: w.count})
-	if w.err != nil {
-		return w.err
-	}
-	return out.Flush()
 }
 
 func (s *State) encodeCRLs(w *recordWriter) {
