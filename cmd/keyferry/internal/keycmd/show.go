@@ -42,6 +42,16 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	}
 	row("First seen", base.Ago(d.Since))
 	backupRows(d.BackedUp.Key, row)
+	keyCustodyRows(d, row)
+	keyRiskRows(d, row)
+
+	row("")
+	keyNodeRows(d, slots, row)
+	keyCertificateRows(d, row)
+}
+
+// keyCustodyRows says whether the key can leave its HSM, who uses it, and where it has gone.
+func keyCustodyRows(d api.GetKeyResponse, row func(...any)) {
 	if d.Sealing != "" {
 		row("Non-extractable", "not yet: "+d.Sealing)
 	} else if len(d.Copies) > 0 && !slices.ContainsFunc(d.Copies, mayLeave) {
@@ -67,6 +77,10 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	for _, e := range d.Exported {
 		row("Recipient", words.Exported(e)+", "+e.Time.Format("2006-01-02 15:04 UTC"))
 	}
+}
+
+// keyRiskRows says what could cause the loss of the key.
+func keyRiskRows(d api.GetKeyResponse, row func(...any)) {
 	for _, token := range d.LastCopies() {
 		with := token[0]
 		if len(token) > 1 {
@@ -88,7 +102,10 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	for _, nodes := range d.Same {
 		row("Same token", d.TokenWords(nodes))
 	}
-	row("")
+}
+
+// keyNodeRows lists the copy of each node, and how the copies differ.
+func keyNodeRows(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	row("NODE", "KEY", "LABEL", "ID", "CERTIFICATES", "SINCE", "")
 	for _, n := range slices.Sorted(maps.Keys(d.Nodes)) {
 		i := slices.IndexFunc(d.Copies, func(c coverage.KeyCopy) bool { return c.Node == n })
@@ -108,6 +125,9 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	for _, u := range d.Unlike {
 		row("Difference", u.String())
 	}
+}
+
+func keyCertificateRows(d api.GetKeyResponse, row func(...any)) {
 	if r := d.Revoked; r != nil {
 		row("Certificate revoked", r.Time.Format("2006-01-02")+", "+r.Reason)
 	}
