@@ -116,21 +116,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		spec.PublicSubject = subject
 	}
 
-	// This runs within the act, as soon as the key exists.
-	then := func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
-		i.slots.Intend(keyforms.Fingerprint(key), what)
-		if n.Kind != "" && !spec.Secret() {
-			i.recordPurpose(ctx, slot, keyforms.Fingerprint(key))
-		}
-		if !n.Uncertified && !slices.Equal(key.PublicStored.Subject, subject) {
-			i.markAwaitingCertificate(ctx, slot, token, key, subject)
-		}
-		if n.Escrow {
-			return i.Escrow.Keep(ctx, act, slot, token, key, what)
-		}
-		return nil
-	}
-
+	then := i.completeNewKey(slot, act, n, spec, what, subject)
 	if token.Profile().Creation == hsm.InPIVSlot {
 		var key hsm.Key
 		key, err = i.createInPIVSlot(ctx, token, slot, act, spec, d, then)
@@ -148,6 +134,23 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		made.Limit = deriveWarning(spec.Kind(), n.Decrypt)
 	}
 	return made, err
+}
+
+// completeNewKey returns what runs within the act, as soon as the key exists. what is the key's purpose.
+func (i *Issuing) completeNewKey(slot string, act acts.Act, n NewKey, spec hsm.KeySpec, what string, subject certs.Name) afterCreation {
+	return func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
+		i.slots.Intend(keyforms.Fingerprint(key), what)
+		if n.Kind != "" && !spec.Secret() {
+			i.recordPurpose(ctx, slot, keyforms.Fingerprint(key))
+		}
+		if !n.Uncertified && !slices.Equal(key.PublicStored.Subject, subject) {
+			i.markAwaitingCertificate(ctx, slot, token, key, subject)
+		}
+		if n.Escrow {
+			return i.Escrow.Keep(ctx, act, slot, token, key, what)
+		}
+		return nil
+	}
 }
 
 // An afterCreation completes a new key, within its act.
