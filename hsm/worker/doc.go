@@ -23,7 +23,7 @@
 // # Central types
 //
 //   - worker is the state of the process. Its field lib is the module as a library (library.go), which wraps miekg/pkcs11 and
-//     verifies each new object. Its field direct makes the calls that this binding cannot make (cryptoki.go).
+//     verifies each new object. Its field direct makes the calls that this binding cannot make (cryptoki*.go).
 //   - openToken is a token that the user is logged in to. One session stays open, so that the login lasts.
 //   - object is the attributes that were read from one object, and listing is the cache of all objects of a token.
 //   - creation is a prepared call that creates an object, and intent is what that object must be.

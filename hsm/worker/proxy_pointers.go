@@ -7,7 +7,7 @@ package worker
 /*
 #include <stddef.h>
 
-// PKCS#11 v2.40 with the layout of Linux LP64, as in cryptoki.go.
+// PKCS#11 v2.40 with the layout of Linux LP64, as in cryptoki.h.
 typedef unsigned long word;
 typedef struct { word type; void *value; word len; } attribute;
 typedef struct { word type; void *parameter; word len; } mechanism;
