@@ -9,8 +9,7 @@ func init() {
 		{Block: "keyferry reload", Also: []string{"node2", "node3"}, Before: func(w *World) {
 			w.Means("ssh-ed25519 AAAA…", serveSFTP(w, w.On("nas")))
 			for _, name := range threeNodes {
-				m := w.On(name)
-				m.Write("/etc/keyferry/keyferry.toml", w.Block("allowed_addresses")+m.Must("cat /etc/keyferry/keyferry.toml"))
+				addSettings(w, name, "allowed_addresses")
 			}
 		}},
 		{Block: "create vault", After: func(w *World) {

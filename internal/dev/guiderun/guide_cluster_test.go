@@ -4,7 +4,7 @@ func init() {
 	others := []string{"node2", "node3"}
 
 	scenarios["set-up-a-cluster"] = Scenario{Steps: []Step{
-		{Block: "apt install", Skip: "the machines have the programs already; make test-install installs the package"},
+		{Block: "apt install", Skip: noPackage},
 		{Block: "keyferry configure", Also: others},
 		{Block: "serve --check", Also: others},
 		{Block: "systemctl enable", Also: others},

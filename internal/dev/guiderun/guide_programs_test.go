@@ -26,7 +26,7 @@ func init() {
 		{Block: "clients create", Before: onNode1(`keyferry slots create demo-ca --node all
 			keyferry keys create demo-ca release-2026 --purpose other --no-certificate
 			keyferry wait demo-ca release-2026`)},
-		{Block: "apt install", Skip: "the machines have the programs already; make test-install installs the package"},
+		{Block: "apt install", Skip: noPackage},
 		enroll("app"),
 		{Block: "status --sign", On: "app"},
 		{Block: "/etc/keyferry-pin", On: "app"},
@@ -82,7 +82,8 @@ func init() {
 		{Block: "keyferry wait"},
 		{Block: "applications create", Before: func(w *World) {
 			for _, name := range threeNodes {
-				prependSettings(w.On(name), w.Block("restart_units"))
+				addSettings(w, name, "restart_units")
+				w.On(name).Must("keyferry reload")
 			}
 		}},
 	}}

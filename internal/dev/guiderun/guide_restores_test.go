@@ -21,8 +21,7 @@ func loseTheCluster(w *World) {
 
 func addDestination(w *World) {
 	for _, name := range threeNodes {
-		appendSettings(w.On(name), "[[backup]]\nname = \"nas\"\ndirectory = \"/mnt/nas/keyferry\"\nother_machine = true\n")
-		w.On(name).Must("keyferry reload")
+		backUpToNAS(w.On(name))
 	}
 }
 

@@ -86,7 +86,7 @@ func init() {
 		{Block: "keyferry reload", Before: func(w *World) {
 			w.On("node1").Must("systemctl restart keyferry")
 			awaitNodes(w, "node1")
-			w.On("node1").Write(settingsFile, w.Block("allowed_addresses")+w.On("node1").Must("cat "+settingsFile))
+			addSettings(w, "node1", "allowed_addresses")
 		}},
 		{Block: "session_idle"},
 		{Block: "keyferry hsm"},

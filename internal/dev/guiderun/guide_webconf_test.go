@@ -34,7 +34,7 @@ func carry(w *World, to, files string) {
 // setUpBackups gives node1 a destination and the recovery code, and creates a backup.
 func setUpBackups(w *World) {
 	node := w.On("node1")
-	node.Must("cat >>"+settingsFile+"; keyferry reload", "[[backup]]", `name = "nas"`, `directory = "/mnt/nas/keyferry"`, "other_machine = true")
+	backUpToNAS(node)
 	node.Type("keyferry backup code")
 	node.Await("keyferry backup create", "")
 }

@@ -13,7 +13,3 @@ var pairOfNodes = &Start{
 	},
 	Resume: func(w *World) { awaitNodes(w, "node1", "node2") },
 }
-
-func backUpToNAS(m *Machine) {
-	m.Must("cat >>/etc/keyferry/keyferry.toml; keyferry reload", "[[backup]]", `name = "nas"`, `directory = "/mnt/nas/keyferry"`, "other_machine = true")
-}

@@ -74,8 +74,7 @@ var backedUpPKI = &Start{
 	From: smallPKI,
 	Prepare: func(w *World) {
 		for _, name := range threeNodes {
-			w.On(name).Must("cat >>/etc/keyferry/keyferry.toml; keyferry reload",
-				"[[backup]]", `name = "nas"`, `directory = "/mnt/nas/keyferry"`, "other_machine = true")
+			backUpToNAS(w.On(name))
 		}
 		w.On("node1").Type("keyferry backup code")
 		w.On("node1").Await("keyferry backup create --node all", "")
@@ -124,9 +123,7 @@ func createAccount(w *World, name string, roles ...string) {
 	w.On("node1").Must("keyferry people change-password "+name, w.Seen(temporaryPassword), password)
 }
 
-// prependSettings adds settings above the first section of a node's configuration file, and reloads it.
-func prependSettings(m *Machine, settings string) {
-	const file = "/etc/keyferry/keyferry.toml"
-	m.Write(file, settings+m.Must("cat "+file))
-	m.Must("keyferry reload")
+// backUpToNAS adds the destination nas to a node's configuration file, and reloads it.
+func backUpToNAS(m *Machine) {
+	m.Must("cat >>"+settingsFile+"; keyferry reload", "[[backup]]", `name = "nas"`, `directory = "/mnt/nas/keyferry"`, "other_machine = true")
 }
