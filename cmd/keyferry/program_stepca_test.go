@@ -52,7 +52,7 @@ env -u OPENSSL_CONF openssl x509 -req -in request.pem -copy_extensions copy -CA 
 
 	address := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 	m.write(t, "ca.json", fmt.Sprintf(`{%s "root": %q, "crt": %q, "address": %q, "dnsNames": ["127.0.0.1"],
-"authority": {"provisioners": [{"type": "JWK", "name": "test", "key": %s}]}}`, m.block(t, `"kms"`), m.file("root.pem"), m.file("intermediate.pem"), address, provisioner))
+"authority": {"provisioners": [{"type": "JWK", "name": "test", "key": %s}]}}`, m.block(t, `"kms":`), m.file("root.pem"), m.file("intermediate.pem"), address, provisioner))
 	startCommand(t, "env", "KEYFERRY_CLIENT_SOCKET="+m.Env["KEYFERRY_CLIENT_SOCKET"], "STEPPATH="+m.dir, program, m.file("ca.json"))
 	awaitListener(t, "tcp", address)
 
