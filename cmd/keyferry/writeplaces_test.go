@@ -140,6 +140,7 @@ var likeOthers = map[string]string{
 	"token: stop-tests":   "it writes nothing",
 	// These write nothing that lasts.
 	"token: named": "", "token: has-id": "", "token: find": "",
+	"token: poll": "", "token: sample": "", "token: shows": "", "token: contents": "", "token: database": "", "token: test-progress": "",
 	"token: open": "", "token: info": "", "token: login": "", "token: logout": "", "token: objects": "", "token: glance": "", "token: glanced": "", "token: reread": "", "token: public": "", "token: sign": "",
 	"token: agree": "", "token: export": "", "token: address": "", "token: wrap": "", "token: end": "",
 }
