@@ -47,6 +47,7 @@ type Peers struct {
 	mu        sync.Mutex
 	seen      map[string]acts.Seen
 	diagnosed map[string]time.Time // when the obstacle of a node was last confirmed
+	asked     map[string]time.Time // when the check began whose answer is in seen
 	twins     []twins.Twin         // replaced, never changed
 }
 
@@ -60,7 +61,8 @@ const (
 )
 
 func newPeers(m *Member) *Peers {
-	p := &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{}}
+	p := &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{},
+		asked: map[string]time.Time{}}
 	if err := m.node.store.EachAddress(p.book.Found); err != nil {
 		m.log.Warn("the addresses of located nodes cannot be read", "error", err)
 	}
@@ -213,7 +215,10 @@ func (p *Peers) poll(ctx context.Context, name string) {
 		if h.Instance == "" || slices.Contains(h.Sees, p.m.Name()) || h.Instance != s.Health.Instance || !answering(s) {
 			s.Reached = start
 		}
-		s.Health = h
+		if !start.Before(p.asked[name]) { // a later check may have overtaken this one
+			s.Health = h
+			p.asked[name] = start
+		}
 	}
 	if s.Answers {
 		s.Last = time.Now()
@@ -285,6 +290,20 @@ func (p *Peers) AnswersNow(ctx context.Context, node string) bool {
 		p.poll(ctx, node)
 	}
 	return p.Answers(node)
+}
+
+// Recheck asks the nodes again that are online and whose last answer is selected by doubtful. That answer can be a pollInterval old.
+func (p *Peers) Recheck(ctx context.Context, doubtful func(acts.Health) bool) {
+	var asked sync.WaitGroup
+	for name := range p.m.State().Nodes {
+		if name == p.m.Name() {
+			continue
+		}
+		if seen := p.Seen(name); seen.Answers && doubtful(seen.Health) {
+			asked.Go(func() { p.poll(ctx, name) })
+		}
+	}
+	asked.Wait()
 }
 
 // probeTimeout is longer than a poll may take, so that a busy node does not count as offline.

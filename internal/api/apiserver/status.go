@@ -26,6 +26,15 @@ func statusRoutes() []route {
 	}
 }
 
+// confirmedSituation first asks the nodes again that have reported no majority although this node has one. After an election, that
+// report is usually out of date.
+func (c *call) confirmedSituation() *situation.Situation {
+	if c.m.Cluster.Status().Quorum {
+		c.m.Peers.Recheck(c.ctx, situation.LacksMajority)
+	}
+	return c.situation()
+}
+
 func getStatus(c *call, _ api.None) (api.Status, error) {
 	n := c.cfg.Node
 	s := api.Status{
@@ -37,7 +46,7 @@ func getStatus(c *call, _ api.None) (api.Status, error) {
 		return s, nil
 	}
 
-	v := c.situation()
+	v := c.confirmedSituation()
 	s.Member = true
 	s.WebConf = n.WebURL()
 	s.Cluster = api.ClusterName{ID: v.State.Cluster.ID, Name: v.State.Cluster.Name}
@@ -74,13 +83,13 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 }
 
 func getOverview(c *call, _ api.None) (figures.Lines, error) {
-	v := c.situation()
+	v := c.confirmedSituation()
 	return figures.Of(v, v.Alerts()).Lines(), nil
 }
 
 func listAlerts(c *call, _ api.None) ([]situation.Problem, error) {
 	list := []situation.Problem{}
-	for _, alert := range c.situation().Alerts() {
+	for _, alert := range c.confirmedSituation().Alerts() {
 		for i := range alert.Effects {
 			alert.Effects[i].PartOf = alert.Causes[len(alert.Causes)-1].ID
 		}

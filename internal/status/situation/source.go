@@ -204,7 +204,22 @@ func (s *Source) Findings(m *node.Member) *acts.Findings {
 	if age >= findingsTTL {
 		return nil
 	}
-	return c.last
+	return stillTrue(c.last, m.Cluster.Status().Quorum)
+}
+
+// stillTrue leaves out the lack of a majority once the node has one. Every start begins with that finding, and the cache outlasts it.
+func stillTrue(f *acts.Findings, quorum bool) *acts.Findings {
+	if f == nil || !quorum {
+		return f
+	}
+	return &acts.Findings{List: slices.DeleteFunc(slices.Clone(f.List), isNoMajority), More: f.More}
+}
+
+func isNoMajority(f acts.Finding) bool { return f.Kind == noMajority.Code }
+
+// LacksMajority reports whether a node has said that it cannot reach a majority.
+func LacksMajority(h acts.Health) bool {
+	return h.Findings != nil && slices.ContainsFunc(h.Findings.List, isNoMajority)
 }
 
 func (v *Situation) findings() *acts.Findings {
