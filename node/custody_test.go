@@ -151,7 +151,16 @@ func TestShared(t *testing.T) {
 	}
 
 	// Nothing changes before the second comes, from another node; the first does not count twice.
+	for _, m := range members {
+		nodetest.Eventually(t, m.Name()+" answers", func() bool { return a.Peers.Answers(m.Name()) && b.Peers.Answers(m.Name()) })
+	}
 	wantResults(t, come(t, a, "anna"), everywhere(acts.Waits, members...))
+	b.Peers.Recheck(t.Context(), func(acts.Health) bool { return true })
+	for _, m := range []*Member{a, b} { // neither waits for its next health check
+		if needs := m.Peers.Seen("node3").Health.Needs; len(needs) != 1 || needs[0].Have != 1 {
+			t.Errorf("%s knows these needs of node3: %+v", m.Name(), needs)
+		}
+	}
 	again := come(t, b, "anna")
 	wantResults(t, again, everywhere(acts.Waits, members...))
 	if !strings.Contains(again[0].Detail, "1 of 2") || !strings.Contains(again[0].Detail, "already") {

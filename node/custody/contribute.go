@@ -62,6 +62,7 @@ func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, a
 	var list []acts.Opening
 	if len(given) > 0 {
 		list, err = c.sendShares(ctx, node, actor, given)
+		c.recheck(ctx, node)
 	}
 	if err != nil && !acts.IsRefusal(err) {
 		err = fmt.Errorf("the node did not report a result, so check the slot there: %w", err)
@@ -77,6 +78,13 @@ func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, a
 	list = withProblems(list, problems)
 	r.expect(len(list))
 	r.add(list...)
+}
+
+// recheck updates what this node knows of the needs of another, so that pages agree with the results that the custodian is about to see.
+func (c *Custody) recheck(ctx context.Context, node string) {
+	if c.deps.Recheck != nil {
+		c.deps.Recheck(ctx, func(h acts.Health) bool { return h.Node == node })
+	}
 }
 
 // withProblems adds to the results of a node the shares that were not given. A share that needs another credential is

@@ -33,9 +33,10 @@ type Around struct {
 	People People
 
 	ClusterName func() string
-	Sealing     func() (hpke.PrivateKey, error)             // decrypts handovers for this node
-	SealingOf   func(node string) (hpke.PublicKey, error)   // encrypts handovers for another one
-	Probe       func(ctx context.Context, node string) bool // asks another node, and reports whether it answers
+	Sealing     func() (hpke.PrivateKey, error)               // decrypts handovers for this node
+	SealingOf   func(node string) (hpke.PublicKey, error)     // encrypts handovers for another one
+	Probe       func(ctx context.Context, node string) bool   // asks another node, and reports whether it answers
+	Recheck     func(context.Context, func(acts.Health) bool) // asks the selected nodes for their health again; may be nil
 }
 
 // Slots are the slots of this node.

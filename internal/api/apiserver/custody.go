@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 )
 
@@ -112,6 +113,7 @@ func listCustodians(c *call, p api.Page) ([]api.Custodian, error) {
 }
 
 func listCustodianNeeds(c *call, _ api.None) ([]api.CustodianNeed, error) {
+	c.m.Peers.Recheck(c.ctx, func(acts.Health) bool { return true }) // a custodian may just have taken part on another node
 	s := c.situation()
 	list := []api.CustodianNeed{}
 	for _, name := range s.Names() {
