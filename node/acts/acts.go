@@ -253,9 +253,28 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if err := a.h.Member(); err != nil {
 		return err
 	}
-	if a.h.Cluster.Status().Quorum {
-		return a.Do(ctx, act, f)
+	if !a.h.Cluster.Status().Quorum {
+		return a.doAlone(ctx, act, f)
 	}
+
+	ran := false
+	err := a.Do(ctx, act, func() error {
+		ran = true
+		return f()
+	})
+	if ran || !errors.Is(err, fsm.NoLeader) || ctx.Err() != nil || a.h.Cluster.Status().Quorum {
+		return err
+	}
+
+	// The node was already cut off, and has noticed that only now. If the first record has reached the log, it ends there as refused.
+	if err := a.h.Member(); err != nil {
+		return err
+	}
+	return a.doAlone(ctx, act, f)
+}
+
+// doAlone is DoLocally without a quorum.
+func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	if err := a.h.State().CheckAPIToken(act.Actor, a.h.Now()); err != nil {
 		return err
 	}
