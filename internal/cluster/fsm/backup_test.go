@@ -112,8 +112,8 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if got := sorted(s.Nodes); !slices.Equal(got, []string{"node9"}) || s.Nodes["node9"].Status != Connected {
 		t.Errorf("the nodes are %v", got)
 	}
-	if len(lost.Notices.List) == 0 || len(s.Notices.List)+len(s.Notices.Recipients) > 0 {
-		t.Errorf("the restore revives notifications: %+v of %+v", s.Notices, lost.Notices)
+	if len(s.Notices.List) != 1 || len(s.Notices.Recipients) > 0 {
+		t.Errorf("the restore should keep the end that is owed, and no recipient: %+v of %+v", s.Notices, lost.Notices)
 	}
 	if !bytes.Equal(s.Cluster.Owner, r.Owner) || len(s.Cluster.Former) != 1 || s.Cluster.Generation != r.Generation || s.Cluster.ID != lost.Cluster.ID {
 		t.Errorf("the cluster is %+v", s.Cluster)

@@ -131,6 +131,26 @@ func (l Notices) With(c *RecordNotices) (Notices, error) {
 	return next, nil
 }
 
+// afterRestore returns the ledger of a restored cluster: only the ends that recipients may still wait for. Nobody knows what became of the
+// problems since the backup, so their notices end now, and those that still exist are reported as new. The nodes report their recipients again.
+func (l Notices) afterRestore(at time.Time) Notices {
+	next := Notices{Version: l.Version}
+	for key, n := range l.List {
+		if n.Ended.IsZero() {
+			n.Ended = at
+			n.Owed = n.Told
+		}
+		if len(n.Owed) == 0 {
+			continue
+		}
+		if next.List == nil {
+			next.List = map[string]Notice{}
+		}
+		next.List[key] = n
+	}
+	return next
+}
+
 func (s *State) encodeNotices(w *recordWriter) {
 	if l := s.Notices; l.Version > 0 {
 		w.put(record{Type: "notices", Value: Notices{Version: l.Version, Recipients: l.Recipients}})

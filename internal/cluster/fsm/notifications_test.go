@@ -46,3 +46,25 @@ func TestNoticesAreChangedInTurnAndBounded(t *testing.T) {
 		t.Errorf("too many: %v", err)
 	}
 }
+
+func TestRestoreEndsWhatWasReported(t *testing.T) {
+	told := Notice{ID: "told", Began: epoch, Raised: true, Told: []string{"ops"}}
+	owed := Notice{ID: "owed", Began: epoch, Raised: true, Ended: epoch.Add(time.Minute), Owed: []string{"pki"}}
+	held := Notice{ID: "held", Began: epoch}
+	before, err := Notices{}.With(&RecordNotices{Put: []Notice{told, owed, held}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	at := epoch.Add(time.Hour)
+	after := before.afterRestore(at)
+	if len(after.List) != 2 || after.Version == 0 { // a snapshot omits a ledger without a version
+		t.Fatalf("%+v", after)
+	}
+	if n := after.List[told.Key()]; !n.Ended.Equal(at) || fmt.Sprint(n.Owed) != "[ops]" {
+		t.Errorf("the open notice: %+v", n)
+	}
+	if n := after.List[owed.Key()]; !n.Ended.Equal(owed.Ended) || fmt.Sprint(n.Owed) != "[pki]" {
+		t.Errorf("the notice that had ended: %+v", n)
+	}
+}

@@ -174,7 +174,7 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	s.Invites = nil
 	s.Approvals = nil
 	s.Lease = Lease{}
-	s.Notices = Notices{} // notices from the time of the backup were delivered long ago
+	s.Notices = s.Notices.afterRestore(m.Time)
 	s.Cluster.Generation = r.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

@@ -84,6 +84,8 @@ func describe(n fsm.Notice, state *fsm.State, console string, now time.Time) not
 		w.Remedy = genericRemedy
 	case n.Kind == notify.KindApproval:
 		w.Text = requestEnd(state, n.Subject, now)
+	case state.Backup.After != nil && n.Ended.Equal(state.Backup.After.Time):
+		w.Text += " This is no longer watched, because the cluster was restored from a backup. If the problem still exists, it is reported again."
 	}
 
 	if console != "" {

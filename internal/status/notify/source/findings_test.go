@@ -270,6 +270,18 @@ func TestAnEndHasNoRemedy(t *testing.T) {
 	}
 }
 
+func TestAnEndByARestoreSaysSo(t *testing.T) {
+	restored := time.Unix(1000, 0)
+	state := &fsm.State{}
+	state.Backup.After = &fsm.Restored{Time: restored}
+	for ended, want := range map[time.Time]bool{restored: true, restored.Add(time.Minute): false} {
+		w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: ended}, state, "", ended)
+		if strings.Contains(w.Text, "restored from a backup") != want {
+			t.Errorf("ended at %s: %s", ended, w.Text)
+		}
+	}
+}
+
 func TestWordsOfARequest(t *testing.T) {
 	v := after(request)
 	a := v.State.Approvals["r1"]
