@@ -77,6 +77,7 @@ type notifyAnswer struct {
 	// See notify.Interrupted.
 	Accepted int           `json:"accepted,omitempty"`
 	Pause    time.Duration `json:"pause_ns,omitempty"`
+	Uneven   bool          `json:"uneven,omitempty"`
 }
 
 // Notify has another node send messages to one of its recipients.
@@ -85,7 +86,7 @@ func (p *Peers) Notify(ctx context.Context, node string, batch notify.Batch) err
 	if err := p.Post(ctx, node, notifyPath, batch, &a); err != nil || a.Delivered {
 		return err
 	}
-	return notify.Interrupted{Err: errors.New(a.Error), Accepted: a.Accepted, Pause: a.Pause}
+	return notify.Interrupted{Err: errors.New(a.Error), Accepted: a.Accepted, Pause: a.Pause, Uneven: a.Uneven}
 }
 
 func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
@@ -94,7 +95,7 @@ func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
 		a := notifyAnswer{Delivered: true}
 		if err := reporter.Send(r.Context(), batch); err != nil {
 			stop, _ := errors.AsType[notify.Interrupted](err)
-			a = notifyAnswer{Error: err.Error(), Accepted: stop.Accepted, Pause: stop.Pause}
+			a = notifyAnswer{Error: err.Error(), Accepted: stop.Accepted, Pause: stop.Pause, Uneven: stop.Uneven}
 		}
 		acts.Respond(w, http.StatusOK, a)
 	}

@@ -48,6 +48,10 @@ func (b *tracker) plan(s NodeState) (list []attempt) {
 			r.By = retry.renewedBy
 			r.Failures = 0
 		}
+		if retry.resumeOn != "" {
+			r.By = retry.resumeOn
+			r.Failures = 0
+		}
 
 		retry.begin(due)
 		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: due}
@@ -93,11 +97,12 @@ func (b *tracker) newOutgoingMessage(n fsm.Notice, clusterName string) OutgoingM
 		Subject: n.Subject, Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
 }
 
-// run sends the messages in batches. When a node fails, the next one continues, unless the recipient has asked for a pause.
+// run sends the messages in batches. When a node fails, the next one continues, unless the recipient has asked for a pause, or
+// the node has reached some of its addresses.
 func (a attempt) run(ctx context.Context, r *Reporter) result {
 	res := result{recipient: a.recipient}
 	done := 0
-	for senders := a.senders; len(senders) > 0 && done < len(a.messages) && res.pause == 0; {
+	for senders := a.senders; len(senders) > 0 && done < len(a.messages) && res.pause == 0 && res.resumeOn == ""; {
 		node := senders[0]
 		messages := a.messages[done:min(done+maxBatch, len(a.messages))]
 		accepted := len(messages)
@@ -108,6 +113,9 @@ func (a attempt) run(ctx context.Context, r *Reporter) result {
 			senders = senders[1:]
 			res.pause = min(max(stop.Pause, 0), MaxPause)
 			res.pausedNode = node
+			if stop.Uneven {
+				res.resumeOn = node
+			}
 		}
 
 		if accepted > 0 {
@@ -130,6 +138,7 @@ type retry struct {
 	tried     map[messageKey]bool  // in the last attempt
 	renewed   map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
 	renewedBy string               // a node that has reloaded or successfully tested the recipient since the last attempt
+	resumeOn  string               // see result.resumeOn
 
 	pausedUntil map[string]time.Time // by node: the end of a pause that the recipient has asked for; nothing shortens it
 }

@@ -309,6 +309,8 @@ type result struct {
 
 	pause      time.Duration // that the recipient has asked for
 	pausedNode string        // the node that it has asked
+
+	resumeOn string // the node that has reached only some addresses, and so has to make the next attempt
 }
 
 // recordResult records a result. A repetition that succeeds changes nothing, so that it costs no entry in the replicated log.

@@ -57,6 +57,9 @@ type Interrupted struct {
 	Err      error
 	Accepted int           // so many of the first messages were delivered
 	Pause    time.Duration // the receiver has asked for no request during this time, from any node
+
+	// Uneven says that some addresses have the messages, and that only this node knows which. Another node would repeat them.
+	Uneven bool
 }
 
 func (i Interrupted) Error() string { return i.Err.Error() }

@@ -54,6 +54,7 @@ func (b *tracker) run(ctx context.Context) {
 		select {
 		case res := <-b.ended:
 			b.results = append(b.results, res)
+			b.retries.of(res.recipient).resumeOn = res.resumeOn
 			if res.pause > 0 { // the next check may be minutes away
 				b.retries.of(res.recipient).pausedUntil[res.pausedNode] = time.Now().Add(res.pause)
 			}

@@ -35,7 +35,7 @@ type mailer struct {
 }
 
 // A delivery is one message for one address.
-type delivery struct{ address, content string }
+type delivery struct{ address, event string }
 
 func newMailer(t Target) (*mailer, error) {
 	if len(t.To) == 0 || t.From == "" || t.SMTP == "" {
@@ -126,8 +126,11 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 	var err error
 	if failures != nil {
 		err = errors.New(strings.Join(failures, "; "))
-		if !permanent || missed == len(m.to) {
+		if missed == len(m.to) {
 			return err
+		}
+		if !permanent {
+			return notify.Interrupted{Err: err, Uneven: true}
 		}
 		err = notify.Partial{Err: err}
 	}
@@ -144,7 +147,7 @@ func (m *mailer) outstanding(messages []notify.Message) []mailing {
 	for _, a := range m.to {
 		var lacking []notify.Message
 		for _, n := range messages {
-			if d := (delivery{a.Address, content(n)}); m.accepted[d].IsZero() {
+			if d := (delivery{a.Address, event(n)}); m.accepted[d].IsZero() {
 				lacking = append(lacking, n)
 			} else {
 				m.accepted[d] = time.Now()
@@ -166,7 +169,7 @@ func (m *mailer) remember(addresses []string, messages []notify.Message) {
 	maps.DeleteFunc(m.accepted, func(_ delivery, at time.Time) bool { return time.Since(at) > deliveryTTL })
 	for _, address := range addresses {
 		for _, n := range messages {
-			m.accepted[delivery{address, content(n)}] = time.Now()
+			m.accepted[delivery{address, event(n)}] = time.Now()
 		}
 	}
 }
@@ -176,7 +179,7 @@ func (m *mailer) forget(messages []notify.Message) {
 	defer m.mu.Unlock()
 	for _, a := range m.to {
 		for _, n := range messages {
-			delete(m.accepted, delivery{a.Address, content(n)})
+			delete(m.accepted, delivery{a.Address, event(n)})
 		}
 	}
 }
@@ -229,6 +232,12 @@ func content(n notify.Message) string {
 		return rand.Text()
 	}
 	return fmt.Sprintf("%q %d %d", []string{n.Cluster, n.ID, n.Severity, n.Text}, n.Began.Unix(), n.Ended.Unix())
+}
+
+// event identifies what a message reports. It leaves out the text, which changes between attempts if it has an age or a count.
+func event(n notify.Message) string {
+	n.Text = ""
+	return content(n)
 }
 
 func mailID(parts ...string) string {

@@ -237,6 +237,7 @@ func (s *mailServer) testRefusals(t *testing.T) {
 	refuse := filepath.Join(s.dir, "left@example.com")
 	first := []notify.Message{closedSlot}
 	both := []notify.Message{closedSlot, saying("Another problem.")}
+	both[1].ID = "another-1"
 
 	partial := func(r notify.Recipient, reply string) bool {
 		if err := os.WriteFile(refuse, []byte(reply), 0o600); err != nil {
@@ -264,7 +265,11 @@ func (s *mailServer) testRefusals(t *testing.T) {
 		t.Errorf("the mail went to %v", m.To)
 	}
 
-	expect(t, r.Send(t.Context(), first), says)
+	err := r.Send(t.Context(), []notify.Message{saying("The same problem, a minute later.")})
+	expect(t, err, says)
+	if stop, _ := errors.AsType[notify.Interrupted](err); !stop.Uneven {
+		t.Error("another node would send the mail to all addresses")
+	}
 	s.take(t, 0)
 	expect(t, r.Send(t.Context(), both), says)
 	if m := s.take(t, 1)[0]; strings.Contains(m.Body, closedSlot.Text) || !strings.Contains(m.Body, "Another problem.") {
