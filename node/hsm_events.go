@@ -9,6 +9,13 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
+// newWatcher returns the watcher of this node's HSMs, which also tells the slots of missing tokens.
+func (m *Member) newWatcher() *hsmevents.Watcher {
+	w := hsmevents.New(m.host, m.watchedModules, m.watchedTokens)
+	w.Missing = func(t hsmevents.Token, missing bool) { m.Slots.SetMissing(t.Slot, t.Serial, missing) }
+	return w
+}
+
 // watchedModules returns the modules whose failures are logged.
 func (m *Member) watchedModules() (list []hsmevents.Module) {
 	for _, mod := range m.node.runningModules() {

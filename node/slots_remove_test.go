@@ -103,6 +103,17 @@ func TestRemoveSlot(t *testing.T) {
 	checkNoCodes(t, m, manualCode)
 }
 
+// After a restart, a manual slot tries no code, and still learns that its token is gone.
+func TestManualSlotMissesItsToken(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 1)
+	newSlot(t, members, "CA", fsm.Manual)
+	m := reopen(t, members[0])
+	deleteToken(t, m, state(t, m, "CA", fsm.Down).Serial)
+	m = reopen(t, m)
+	nodetest.Eventually(t, "the token is reported as missing", func() bool { return m.State().Slots["CA"].Seats["node1"].NoToken })
+}
+
 // TestRemoveSlotWithoutToken: the token was deleted with the HSM's own tool. The slot can be removed, and created again.
 func TestRemoveSlotWithoutToken(t *testing.T) {
 	t.Parallel()

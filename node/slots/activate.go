@@ -213,6 +213,7 @@ func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by
 	t.open = open
 	t.by = by
 	t.noToken = errors.Is(cause, hsm.NoToken)
+	t.missing = t.missing && !open
 	s.mu.Unlock()
 
 	if still { // nothing has changed; waking Follow would retry a missing token in a busy loop
@@ -220,6 +221,18 @@ func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by
 	}
 	s.Nudge()
 	s.around.Changed()
+}
+
+// SetMissing records whether the HSM lacks the token of a slot. A slot that waits for people makes no attempt to open its token, and so
+// would not notice that by itself.
+func (s *table) SetMissing(label, serial string, missing bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.seats[label]
+	if t != nil && t.rec.Serial == serial && t.missing != missing {
+		t.missing = missing
+		s.Nudge()
+	}
 }
 
 // ModuleChanged updates the slots of a module after an event. An event with a serial number concerns one token, and any other the

@@ -100,7 +100,7 @@ type seatRecord struct {
 func (t *seat) facts() fsm.CodeFacts {
 	r := &t.rec
 	return fsm.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
-		NoToken: t.noToken && t.state == fsm.Down}
+		NoToken: (t.noToken || t.missing) && t.state == fsm.Down}
 }
 
 // set records that the token has a new code, and ends any change in progress. sealed is the code, or nil if the node stores none.

@@ -85,6 +85,7 @@ type seat struct {
 	open        bool              // logged in; the module keeps the token open across its restarts
 	stale       bool              // during a change of the code: the token has refused the old code
 	noToken     bool              // the HSM did not show the token at the last attempt to open it
+	missing     bool              // the HSM does not show the token, although it should be connected: see SetMissing
 	emptied     bool              // another program seems to have initialized the token: see reopenIfEmptied
 	since       time.Time         // when state last changed
 	by          string            // who opened the token

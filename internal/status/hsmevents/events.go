@@ -39,6 +39,9 @@ type record struct {
 
 // A Watcher observes the tokens and modules of one node.
 type Watcher struct {
+	// Missing, if set before Watch, is told after each look whether a token that should be connected is confirmed to be gone.
+	Missing func(t Token, missing bool)
+
 	h       *acts.Host
 	modules func() []Module
 	tokens  func() []Token

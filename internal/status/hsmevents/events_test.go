@@ -142,6 +142,29 @@ func TestTokenEventIsOneEntry(t *testing.T) {
 	}
 }
 
+func TestMissingTokenIsTold(t *testing.T) {
+	r := newRig(t)
+	r.module.token = nil
+	r.restart()
+	r.w.Missing = func(_ Token, missing bool) { r.token.Absent = missing } // as its slot does
+	r.pass(tick)
+	if r.token.Absent {
+		t.Error("one answer has counted as proof")
+	}
+
+	r.wants("token-gone!")
+	if !r.token.Absent {
+		t.Error("the slot does not know that its token is gone")
+	}
+
+	r.module.token = soundToken()
+	r.pass(lookInterval)
+	r.wants("token-gone!", "token-ok")
+	if r.token.Absent {
+		t.Error("the token is back, and still counts as missing")
+	}
+}
+
 func TestNoEventWithoutProof(t *testing.T) {
 	r := newRig(t)
 	r.module.token = nil

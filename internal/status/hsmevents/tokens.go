@@ -116,6 +116,7 @@ func (w *Watcher) checkTokens(ctx context.Context, now time.Time) {
 		}
 		for _, t := range own {
 			w.observe(t, info, earlier, now)
+			w.tellMissing(t, info)
 		}
 	}
 
@@ -252,6 +253,15 @@ func (w *Watcher) observe(t Token, info hsm.Info, earlier map[string]suspicion, 
 	if !rec.explainedByLoss(t, c, s.since) {
 		w.noteToken(t, c, now)
 	}
+}
+
+// tellMissing calls Missing. A token that is shown again is not missing, even while its condition lasts, which can depend on that answer.
+func (w *Watcher) tellMissing(t Token, info hsm.Info) {
+	if w.Missing == nil {
+		return
+	}
+	_, found := find(info, t)
+	w.Missing(t, t.Expected && !found && w.rec.Tokens[t.name()].Condition == gone)
 }
 
 // noteToken queues the entry for the new condition of a token.
