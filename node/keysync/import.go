@@ -143,7 +143,8 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 		return fmt.Errorf("the journal cannot be written, so the import was not started: %w", err)
 	}
 
-	pr.Say("the package from %s is authentic and for this node: %s", s.Header.Source, acts.Plural(s.Header.Keys, "key"))
+	backup := y.h.State().Packages[s.Header.ID].Backup
+	pr.Say("%s", firstStep(s.Header.Source, s.Header.Keys, backup))
 	if note := y.clockNote(s.Header.Source); note != "" {
 		pr.Say("%s", note)
 	}
@@ -173,7 +174,9 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 		return fmt.Errorf("the keys are on the token, but the receipt could not be created: %w; import the package again to create it", err)
 	}
 
-	pr.Say("the receipt is signed by this node's HSM")
+	if backup == nil {
+		pr.Say("the receipt is signed by this node's HSM")
+	}
 	y.h.Fault("import: receipt sent")
 	if err := r.journal.Close(); err != nil {
 		return err
@@ -192,6 +195,18 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 
 	pr.Report(*report)
 	return incompleteError(report)
+}
+
+// firstStep says where the keys of an import come from. Users never see the package that a node makes for itself from a backup or from escrow.
+func firstStep(source string, keys int, backup *fsm.FromBackup) string {
+	count := acts.Plural(keys, "key")
+	switch {
+	case backup == nil:
+		return fmt.Sprintf("the package from %s is authentic and for this node: %s", source, count)
+	case backup.Escrow:
+		return fmt.Sprintf("recovering %s from escrow", count)
+	}
+	return fmt.Sprintf("restoring %s from the backup of %s", count, backup.Node)
 }
 
 // giveUp removes incomplete objects and closes the journal after a permanent error. After an interruption the journal stays open,

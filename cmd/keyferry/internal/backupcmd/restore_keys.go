@@ -117,7 +117,7 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	if err := a.Print(reports, func(row func(...any)) {
 		for _, r := range reports {
 			row("Slot", r.Slot)
-			base.ReportTable(r, row)
+			base.RestoredTable(r, row)
 		}
 		for _, k := range skippedKeys(open, q) {
 			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), k.Skipped())

@@ -43,8 +43,20 @@ func ResultTable(keys []syncpkg.KeyResult, row func(...any)) {
 	}
 }
 
-// ReportTable prints the result of an import: its keys, its totals, and the applications that it has restarted.
+// ReportTable prints the result of an import: its keys, its totals, its receipt, and the applications that it has restarted.
 func ReportTable(r *acts.ImportReport, row func(...any)) {
+	importedRows(r, row)
+	row("Receipt", map[bool]string{true: "signed and sent to the cluster", false: "signed; the cluster gets it later"}[r.Receipt])
+	restartRows(r, row)
+}
+
+// RestoredTable is ReportTable for keys from a backup, where no sender waits for a receipt.
+func RestoredTable(r *acts.ImportReport, row func(...any)) {
+	importedRows(r, row)
+	restartRows(r, row)
+}
+
+func importedRows(r *acts.ImportReport, row func(...any)) {
 	ResultTable(r.Keys, row)
 	row("")
 	row("Imported", r.Imported)
@@ -54,7 +66,9 @@ func ReportTable(r *acts.ImportReport, row func(...any)) {
 	if r.Unkept != "" {
 		row("Attributes", "this node "+r.Unkept)
 	}
-	row("Receipt", map[bool]string{true: "signed and sent to the cluster", false: "signed; the cluster gets it later"}[r.Receipt])
+}
+
+func restartRows(r *acts.ImportReport, row func(...any)) {
 	for _, x := range r.Restarts {
 		row("Application "+x.App, map[bool]string{true: "restarted", false: "not restarted: " + x.Detail}[x.OK])
 	}
