@@ -170,7 +170,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
 	m.Passkeys = people.NewPasskeys(m.host, m.Accounts, n.cfg.PasskeyDomain, n.cfg.WebURL)
 	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
-		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe})
+		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe, Recheck: m.Peers.Recheck})
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
@@ -183,7 +183,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys,
 		MakeLock: m.Backups.MakeLock})
 	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
-	m.events = hsmevents.New(m.host, m.watchedModules, m.watchedTokens)
+	m.events = m.newWatcher()
 	m.Forward = forward.New(m.host, forwardDeps(m))
 	m.serveClients()
 	if rec.Complete {
