@@ -96,11 +96,16 @@ func (set PolicySet) Leave(s *State, label string) *LeavePolicySet {
 	acts = slices.DeleteFunc(acts, func(act string) bool {
 		p, _ := s.Policy(label, act)
 		inSmaller := at > 0 && slices.Contains(policySets[at-1].acts, act)
-		opensEscrow := label == "" && act == escrowRecover && len(s.Whole().Escrow.Keys) > 0
-		guardsSlot := act == "node.remove" && len(SlotsUnderSet(s.Whole())) > 0
-		return !AsInSets(p) || inSmaller || opensEscrow || guardsSlot
+		return !AsInSets(p) || inSmaller || s.outlastsSet(label, act)
 	})
 	return &LeavePolicySet{PolicySetChange{Set: set.Name, Slot: label, Acts: acts}}
+}
+
+// outlastsSet reports whether a policy has to stay when its set ends, because a key in escrow or the set of a slot depends on it.
+func (s *State) outlastsSet(label, act string) bool {
+	opensEscrow := act == escrowRecover && len(s.Whole().Escrow.Keys) > 0
+	guardsSlot := act == "node.remove" && len(SlotsUnderSet(s.Whole())) > 0
+	return label == "" && (opensEscrow || guardsSlot)
 }
 
 // SlotsUnderSet returns the labels of the slots that have a set of their own in force, in order.
@@ -271,10 +276,14 @@ func (c *LeavePolicySet) rules() rules {
 }
 
 // allowed refuses the command if one of its policies was changed or removed while it waited. A stricter one must not end unnoticed.
+// Nor must one that has become necessary in that time.
 func (c *LeavePolicySet) allowed(s *State, _ Meta) error {
 	for _, act := range c.Acts {
 		if p, _ := s.Policy(c.Slot, act); !AsInSets(p) {
 			return refuse("set-changed", act)
+		}
+		if s.outlastsSet(c.Slot, act) {
+			return refuse("set-policy-needed", act)
 		}
 	}
 	return nil

@@ -162,6 +162,31 @@ func TestLeavingKeepsWhatTheSetOfASlotNeeds(t *testing.T) {
 	}
 }
 
+func TestLeavingStopsAtAPolicyThatHasBecomeNecessary(t *testing.T) {
+	own := RoleGrant{Role: CryptoOfficer, Slots: []string{"payments"}}
+	for act, meanwhile := range map[string]func(*State) *State{
+		"node.remove": func(s *State) *State { return play(t, s, withSofie("slot", twoPerson.Adopt("payments"))...) },
+		escrowRecover: func(s *State) *State {
+			kept := *s
+			kept.Escrow.Keys = map[string]Escrowed{"key-1": {}}
+			return &kept
+		},
+	} {
+		s := staffed(t, person("olga", own), person("oscar", own), step{"node1", anna, twoPerson.Adopt("")})
+		leave := twoPerson.Leave(s, "")
+		s = meanwhile(play(t, s, asks("off", "node1", anna, leave)))
+		s = play(t, s, approves("sofie", "off", "node1", anna, leave))
+		if a := s.Approvals["off"]; a.Reason != "set-policy-needed" || len(twoPerson.Lacks(s, "")) > 0 {
+			t.Fatalf("%s: the request is %s (%s), and the set lacks %v", act, a.State, a.Result, twoPerson.Lacks(s, ""))
+		}
+
+		s = play(t, s, withSofie("again", twoPerson.Leave(s, ""))...)
+		if left := sorted(s.Policies); !slices.Equal(left, []string{act}) {
+			t.Errorf("%s: the second request leaves %v", act, left)
+		}
+	}
+}
+
 func TestSetNeedsTwoApprovers(t *testing.T) {
 	own := RoleGrant{Role: CryptoOfficer, Slots: []string{"payments"}}
 	sofieIs := func(temporary, disabled bool) []step {

@@ -180,6 +180,8 @@ var refusals = map[string]refusal{
 	"set-needs-escrow-slot": {Conflict, "keys of slot %q are in escrow, and one person could take them through slot %q, which has the master escrow key: " +
 		"first switch the set on for that slot, or for the cluster"},
 	"set-changed": {Changed, "the policy on %q was changed in the meantime, so nothing was done: check the policies, and ask again"},
+	"set-policy-needed": {Changed, "a slot's own set or a key in escrow now depends on the policy on %q, so nothing was done: " +
+		"switch the set off again, which will keep that policy"},
 
 	// Concurrent changes.
 	"changed": {Changed, "the %s %q was changed by %s in the meantime, so nothing was done: check how it is now"},
