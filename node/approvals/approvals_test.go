@@ -38,3 +38,21 @@ func TestChangedDestinationIsShown(t *testing.T) {
 		}
 	}
 }
+
+func TestResetOfTheLastApproverNamesTheWayOut(t *testing.T) {
+	policy := fsm.Policy{Act: "account.reset", Needs: 1, Role: fsm.SecurityOfficer}
+	s := &fsm.State{Policies: map[string]fsm.Policy{policy.Act: policy}, Accounts: map[string]fsm.Account{}}
+	for _, name := range []string{"anna", "sofie"} {
+		s.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}
+	}
+
+	request := fsm.Approval{Kind: policy.Act, Data: []byte(`{"name":"sofie"}`)}
+	if notes := strings.Join(consequences(s, request), " "); !strings.Contains(notes, "If sofie can still log in") {
+		t.Errorf("with two officers: %q", notes)
+	}
+
+	s.Accounts["sven"] = fsm.Account{Name: "sven", Roles: s.Accounts["anna"].Roles}
+	if notes := consequences(s, request); len(notes) > 0 {
+		t.Errorf("with three officers: %q", notes)
+	}
+}

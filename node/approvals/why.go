@@ -1,6 +1,7 @@
 package approvals
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -63,6 +64,8 @@ func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 		}
 	case *fsm.LeavePolicySet:
 		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
+	case *fsm.ResetPassword:
+		notes = append(notes, lastApproverNote(s, c.Name))
 	case *fsm.RemoveApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], fsm.App{}))
 	case *fsm.BeginAct:
@@ -80,6 +83,16 @@ func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 
 	notes = append(lossNotes(s, a, time.Now()), notes...)
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
+}
+
+// lastApproverNote says why the password of an account cannot be reset and what helps, or returns "" if it can.
+func lastApproverNote(s *fsm.State, name string) string {
+	if !s.LastApprover(name) {
+		return ""
+	}
+	return fmt.Sprintf("This will be refused even if it is approved: the policies need %[1]s as an approver, and a temporary password approves nothing. "+
+		"If %[1]s can still log in, such as with a passkey or a certificate, add another approver with their approval, and then ask again. "+
+		`Otherwise see "If an approver cannot log in" in docs/reference/roles-and-policies.md.`, name)
 }
 
 func hasPolicy(s *fsm.State, label, act string) bool {
