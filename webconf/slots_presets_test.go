@@ -69,6 +69,7 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.sees("main", "Deactivate RootCA")
 	w.click("Release keys")
 	w.click("Release selected key")
+	w.sees("main", "1 key in slot RootCA released", "Deactivate RootCA")
 	t.Logf("%d clicks", w.clicks)
 
 	for label, want := range map[string]string{"RootCA": "manual approval", "IssuingCA": "generated automatic"} {

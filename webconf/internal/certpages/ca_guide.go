@@ -1,6 +1,7 @@
 package certpages
 
 import (
+	"net/url"
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -48,7 +49,8 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 		label := roots[issuer].Slot
 		g.Text = "Slot " + label + " is still active. Deactivate it once the root is on all its nodes and in a backup."
 		if c.Glance().WaitingNow(label) > 0 {
-			g.Links = []base.Crumb{{Text: "Release keys", Path: "/sync/waiting"}}
+			back := url.QueryEscape(paths.Certificate(st.Slot, st.Fingerprint))
+			g.Links = []base.Crumb{{Text: "Release keys", Path: paths.Waiting + "?back=" + back}}
 		}
 		g.Links = append(g.Links, base.Crumb{Text: "Deactivate " + label, Path: paths.Slot(label) + "/deactivate"})
 	}

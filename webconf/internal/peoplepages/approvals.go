@@ -45,6 +45,9 @@ func showApprovals(c *base.Call, f *base.Form) error {
 	}
 	v := NewApprovalsView(r, c.Member.Approvals.List(c.Actor), overview.Waits(c.Look(), c.Actor), approvals.AllPolicies(c.Member.State()))
 	v.Keys = AllWaitingKeys(c.Look().Waiting, f, c.May)
+	for i := range v.Keys {
+		v.Keys[i].Back = cmp.Or(f.Value("back"), c.QueryParam("back"))
+	}
 	return c.Show(base.Page{Name: "approvals", Title: "Approvals", Nav: paths.Approvals, Live: true, Form: f, Data: v})
 }
 

@@ -33,6 +33,7 @@ type waitingKeys struct {
 	Head              base.TableHead
 	May, MayDelete    bool
 	Sent              *base.Form // if it was refused
+	Back              string     // the page that has led here, and where a release ends
 }
 
 // AllWaitingKeys groups the keys that wait by slot and by decision.
@@ -128,10 +129,11 @@ func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync
 	do func(context.Context, fsm.Actor, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
 	f := c.ReadForm(name)
 	choice := keysync.Choice{Slot: f.Value("slot"), Keys: f.Values["key"], Nodes: f.Values["to"], All: f.Text("all") != ""}
+	waiting := c.Member.Sync.Waiting()
 	switch {
 	case choice.All:
 		choice.Keys = nil
-		if now := waitingIn(c.Member.Sync.Waiting(), choice.Slot, of); now.Seen != f.Text("seen") {
+		if now := waitingIn(waiting, choice.Slot, of); now.Seen != f.Text("seen") {
 			f.Fail("", "The list of keys for slot %s has changed since you opened the page, so nothing was done. Check the current list.", choice.Slot)
 			f.Status = http.StatusConflict
 		}
@@ -148,7 +150,27 @@ func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync
 	if err != nil {
 		return c.ShowAgain(f, "", err, showApprovals)
 	}
+	if name == "release" {
+		return c.Done(afterRelease(f.Value("back"), waiting, d), done(d))
+	}
 	return c.Done(paths.Approvals, done(d))
+}
+
+// afterRelease returns the page on which a person goes on: the one that has led to the release, else the list while more keys wait there,
+// else the slot. before is what waited before the release.
+func afterRelease(back string, before []keysync.Waiting, d keysync.Decided) string {
+	waited := 0
+	for _, w := range before {
+		waited += len(w.Releases) + len(w.Removed) + len(w.Deletions)
+	}
+
+	switch {
+	case back != "":
+		return base.LocalPath(back)
+	case waited > d.Keys:
+		return paths.Approvals
+	}
+	return paths.Slot(d.Slot)
 }
 
 func waitingIn(list []keysync.Waiting, slot string, of func(keysync.Waiting) []keysync.WaitingKey) waitingKeys {
