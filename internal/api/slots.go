@@ -20,6 +20,9 @@ type ListSlotsResponse struct {
 	Here    []slots.View    `json:"here"`    // The slots that have a token on this node.
 	Slots   []fsm.Slot      `json:"slots"`   // All slots of the cluster, ordered by label.
 	Removed []slots.Removed `json:"removed"` // The removed slots and tokens whose security settings the cluster remembers.
+
+	// The nodes that do not answer this node. Their tokens have the state that they reported last, which may no longer hold.
+	Offline []string `json:"offline_nodes,omitempty"`
 }
 
 // PreviewSlot returns what would come back if a slot were created on this node: a token that was

@@ -43,6 +43,7 @@ func slotRoutes() []route {
 func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	all := c.m.State().Slots
 	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []fsm.Slot{}, Removed: c.m.Slots.Removed("")}
+	r.Offline = offlineNodes(c.m.State(), r.Node, c.m.Peers.Answers)
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
 		if c.actor.Kind != fsm.ByConsole { // the socket keeps the shares, for compatibility
@@ -53,6 +54,11 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 		r.Slots = append(r.Slots, slot)
 	}
 	return r, nil
+}
+
+// offlineNodes returns the members other than here that do not answer, in order.
+func offlineNodes(s *fsm.State, here string, answers func(node string) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(node string) bool { return node == here || answers(node) })
 }
 
 // withoutShares returns a copy that names the custodians, but lacks their sealed shares.

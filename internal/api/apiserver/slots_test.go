@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -14,5 +15,12 @@ func TestWithoutShares(t *testing.T) {
 	}
 	if state[0].Shares[0].Sealed == nil {
 		t.Error("the replicated state was changed")
+	}
+}
+
+func TestOfflineNodes(t *testing.T) {
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}}
+	if got := offlineNodes(s, "node1", func(node string) bool { return node == "node2" }); !slices.Equal(got, []string{"node3"}) {
+		t.Errorf("offline: %v", got)
 	}
 }
