@@ -60,11 +60,16 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	says(false, "", "keys list mistyped --show vanished", "mistyped")
 	says(false, "", "keys restore pki lost --destroyed", "no stored backup", "--file")
 	says(false, "", "keys restore pki escrowed", "add --destroyed")
-	says(true, "", "keys restore pki escrowed --destroyed --dry-run", "recovered from escrow", "Nothing was changed")
+	says(false, "", "keys restore pki escrowed --destroyed --dry-run", "nobody can recover a key from escrow alone")
+	says(false, "", "keys restore pki lost --escrow --dry-run", "is not in escrow")
 	newApprover(t, n, "vera")
 	newApprover(t, n, "otto")
 	says(true, "", "policies set escrow.recover --needs 1 --role auditor")
+	says(true, "", "keys restore pki escrowed --destroyed --dry-run", "recovered from escrow", "Nothing was changed")
 	says(false, "", "keys restore pki escrowed --destroyed", "recovered from escrow", "approval of 2 people")
+	approveWaiting(n, "vera", "otto")
+	says(true, "", "keys restore pki escrowed --destroyed", "The key escrowed has been recovered")
+	n.wait("the key is back from escrow", func() bool { return has("escrowed") })
 
 	in, typed := io.Pipe()
 	shown := &paper{typed: typed}

@@ -40,8 +40,8 @@ func KeysRestoreCommand(a *base.App) *cobra.Command {
   only escrow has it                  it is recovered to this node, once other people have approved:
                                       run the command again then
 
-A key that was destroyed on purpose, or is to be, needs --destroyed. After a restore to this node, the others
-get the key as the slot synchronizes keys. To restore whole slots, use "keyferry backup restore".`,
+A key that was destroyed on purpose, or is to be, needs --destroyed or --escrow. After a restore to this node,
+the others get the key as the slot synchronizes keys. To restore whole slots, use "keyferry backup restore".`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return r.run(c.Context(), args[0], args[1:]) },
 	}
@@ -163,10 +163,15 @@ func (r *keysRestore) withdraw(ctx context.Context, c wayback.Choice) error {
 
 func (r *keysRestore) fromEscrow(ctx context.Context, c wayback.Choice) error {
 	recovery := escrow.Recovery{Key: cmp.Or(c.Fingerprint, c.Label), Slot: r.slot}
-	if r.dryRun {
-		return r.preview([]wayback.Choice{c}, base.Consequences(ctx, r.App, api.RecoverEscrowedKey, recovery))
+	if !r.dryRun {
+		return recoverFromEscrow(ctx, r.App, recovery, c.Label)
 	}
-	return recoverFromEscrow(ctx, r.App, recovery, c.Label)
+
+	consequences, err := base.Foresee(ctx, r.App, api.RecoverEscrowedKey, recovery)
+	if err != nil {
+		return err
+	}
+	return r.preview([]wayback.Choice{c}, consequences)
 }
 
 func (r *keysRestore) fromFile(ctx context.Context, names []string) error {
