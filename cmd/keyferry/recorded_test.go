@@ -57,6 +57,7 @@ func TestRecordedAnswers(t *testing.T) {
 		s.want[c.step] = without(s.want[c.step], []string{c.fact})
 	}
 	s.run()
+	s.unreleasedCalls()
 
 	for _, step := range without(slices.Sorted(maps.Keys(s.want)), slices.Collect(maps.Keys(s.got))) {
 		t.Errorf("the recorded step %q did not run", step)
