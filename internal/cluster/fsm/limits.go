@@ -20,7 +20,7 @@ const (
 	// removed ones: one for each pair of members, of 150 bytes.
 	maxNodes = 200
 
-	// maxInvites bounds one-time codes that are waiting for a node. People hand them out one by one.
+	// maxInvites bounds one-time codes that have not expired, used or not. People hand them out one by one.
 	maxInvites = 100
 
 	// maxInviteLife: a code that nobody used within a day was forgotten.

@@ -223,7 +223,7 @@ var refusals = map[string]refusal{
 	"code-of-another":        {Denied, "the invitation code is for a node named %q, not %q: create one for this node"},
 	"code-exists":            {Conflict, "this invitation code already exists"},
 	"member-already":         {Conflict, "node %q is already a member"},
-	"codes-full":             {Full, "%s invitation codes are still valid, which is the maximum: remove some first"},
+	"codes-full":             {Full, "there are %s invitation codes, including used ones, which is the maximum: remove an unused one, or wait until one expires"},
 	"no-code":                {NotFound, "there is no such invitation code"},
 	"owner-changing":         {Conflict, "no node can join while the owner of the cluster is being replaced: try again when that is done"},
 	"node-exists":            {Conflict, "there is already a node %q: choose another name, or remove that node first"},
