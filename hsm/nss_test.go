@@ -33,3 +33,17 @@ func TestKeysLeaveNSSAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestNSSTokenWithAnotherLabel(t *testing.T) {
+	cfg := hsmtest.NSS(t, t.TempDir())
+	cfg.InitArgs = "dbTokenDescription='Payroll' cryptoTokenDescription='Computing' " + cfg.InitArgs
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, cfg), "ignored")
+	if tok.Serial != "label:Payroll" {
+		t.Errorf("the token has the address %q", tok.Serial)
+	}
+
+	generate(t, tok, hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign}, 1)
+	if keys := objects(t, tok).Keys; len(keys) != 1 {
+		t.Errorf("the token has %d keys", len(keys))
+	}
+}

@@ -75,7 +75,7 @@ type Quirks struct {
 	// Terse is true where an RSA key that wraps is its modulus in CKA_VALUE, what is unwrapped needs its algorithm, and attributes
 	// follow from a key's capabilities: one that may unwrap can do nothing else, and all can be renamed and destroyed.
 	Terse bool
-	// OneToken is the label of the token in modules that come with just one, an empty officer code and a
+	// OneToken is the default label of the token in modules that come with just one, an empty officer code and a
 	// serial number of zeros, so that it is addressed by its label.
 	OneToken string
 

@@ -42,7 +42,7 @@ func (w *worker) signsOfToken(t hsm.TokenInfo) string {
 	switch {
 	case t.CodeSet:
 		return "it has an authentication code"
-	case t.Label != "" && t.Label != w.profile.OneToken:
+	case t.Label != "" && w.profile.OneToken == "": // NSS has a label for its token from the start
 		return fmt.Sprintf("it is called %q", t.Label)
 	}
 

@@ -92,6 +92,9 @@ func (w *worker) info(hsm.Empty) (info hsm.Info, err error) {
 	return info, failure("module", err)
 }
 
+// nssCryptoSlot is the slot in which NSS only computes, and stores no keys. Its ID is fixed, whereas init_args can change any label.
+const nssCryptoSlot = 1
+
 // describe describes the module and its tokens. The caller holds the lock.
 func (w *worker) describe() (hsm.Info, error) {
 	i, err := w.lib.GetInfo()
@@ -111,9 +114,12 @@ func (w *worker) describe() (hsm.Info, error) {
 		return info, err
 	}
 	for _, slot := range slots {
+		if w.profile.OneToken != "" && slot == nssCryptoSlot {
+			continue
+		}
 		t, err := w.token(slot)
-		if err != nil || w.profile.OneToken != "" && t.Label != w.profile.OneToken {
-			continue // it went away in the meantime, or is no place for keys
+		if err != nil {
+			continue // it went away in the meantime
 		}
 		info.Tokens = append(info.Tokens, t)
 	}
