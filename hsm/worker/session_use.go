@@ -11,6 +11,11 @@ import (
 // withPooledSession runs f in a session of the token's pool. f may use a key, but must neither search nor change objects. If it
 // fails in a reused session, it is called once more in a new one.
 func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
+	return w.awaitSession(func() error { return w.tryPooledSession(serial, f) })
+}
+
+// tryPooledSession is withPooledSession, but does not wait if other operations have all sessions.
+func (w *worker) tryPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
 	w.useLock.RLock()
 	defer w.useLock.RUnlock()
 

@@ -246,10 +246,14 @@ func (w *worker) stillLoggedIn(s pkcs11.SessionHandle) bool {
 	return w.loggedIn(s)
 }
 
-func (w *worker) newSession(slot uint) (pkcs11.SessionHandle, error) {
-	w.lock.RLock()
-	defer w.lock.RUnlock()
-	return w.sessionIn(slot)
+func (w *worker) newSession(slot uint) (s pkcs11.SessionHandle, err error) {
+	err = w.awaitSession(func() (err error) {
+		w.lock.RLock()
+		defer w.lock.RUnlock()
+		s, err = w.sessionIn(slot)
+		return err
+	})
+	return s, err
 }
 
 const readWrite = pkcs11.CKF_SERIAL_SESSION | pkcs11.CKF_RW_SESSION

@@ -1,0 +1,41 @@
+// This file lets an operation wait for a session if other operations have all that the device allows. An export or import keeps
+// its session over many calls.
+
+package worker
+
+import (
+	"time"
+
+	"github.com/miekg/pkcs11"
+)
+
+// sessionWait is half of the shortest deadline of a call. A worker that misses a deadline is killed.
+const sessionWait = 15 * time.Second
+
+// awaitSession calls try, and again while that fails with CKR_SESSION_COUNT and this worker has sessions that it will close. The
+// caller holds neither worker.lock nor worker.useLock, because the other operations need them to finish.
+func (w *worker) awaitSession(try func() error) error {
+	start := time.Now()
+	for {
+		wasBusy := w.hasBusySessions() // also before the call, because the last one may be closed just after the refusal
+		err := try()
+		if !returned(err, pkcs11.CKR_SESSION_COUNT) {
+			return err
+		}
+		if (!wasBusy && !w.hasBusySessions()) || time.Since(start) > sessionWait {
+			return err
+		}
+		time.Sleep(refusalPause)
+	}
+}
+
+// hasBusySessions reports whether more sessions are open than the one that keeps the login of each token.
+func (w *worker) hasBusySessions() bool {
+	w.mu.Lock()
+	logins := len(w.open)
+	w.mu.Unlock()
+
+	w.lib.mu.Lock()
+	defer w.lib.mu.Unlock()
+	return len(w.lib.slots) > logins
+}
