@@ -45,9 +45,9 @@ func (w *worker) storeCompanions(tr *transfer, k hsm.Incoming) (made []createdOb
 	return made, nil
 }
 
-// refusedCertificate adds advice on the certificate's size to err, if the module has refused the template.
+// refusedCertificate adds advice on the certificate's size to err, if the module has refused the template or a length in it.
 func refusedCertificate(err error, c hsm.Certificate) error {
-	if !refusesTemplate(err) {
+	if !refusesTemplate(err) && !returned(err, pkcs11.CKR_DATA_LEN_RANGE, pkcs11.CKR_DATA_INVALID, pkcs11.CKR_BUFFER_TOO_SMALL) {
 		return err
 	}
 	e := failure("", err).(*hsm.Error)
@@ -169,7 +169,7 @@ func (w *worker) store(a hsm.StoreArgs) (hsm.Empty, error) {
 				continue
 			}
 			if err := w.withWriteLock(func() error { _, err := w.putOnToken(s, certificateAttributes(c)); return err }); err != nil {
-				return err
+				return refusedCertificate(err, c)
 			}
 		}
 
