@@ -52,6 +52,10 @@ func newRandomCluster(r *rand.Rand) randomCluster {
 	}
 
 	for _, label := range v.SlotLabels() {
+		for node, seat := range v.State.Slots[label].Seats { // tokens with one serial number would count as one copy
+			seat.Serial = node
+			v.State.Slots[label].Seats[node] = seat
+		}
 		c.disturbSlot(r, label, restarted)
 		c.addKeys(r, label)
 	}

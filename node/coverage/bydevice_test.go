@@ -39,11 +39,14 @@ func TestCopiedByDevice(t *testing.T) {
 		missing int
 		seem    string
 	}{
-		{"nobody has said so", clustered(fsm.ByHand, everywhere, "7", "7", "7"), 3, false, false, 0, "node1 node2 node3"},
+		{"nobody has said so", clustered(fsm.ByHand, everywhere, "7", "7", "7"), 1, true, false, 0, "node1 node2 node3"},
+		{"separate devices", clustered(fsm.ByHand, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
+		{"separate transport keys", seeing(clustered(fsm.ByHand, everywhere, "7", "7", "7"), "node1", "node2", "node3"), 3, false, false, 0,
+			"node1 node2 node3"},
 		{"one cluster", clustered(fsm.ByDevice, everywhere, "7", "7", "7"), 1, false, true, 0, ""},
 		{"an HA group", clustered(fsm.ByDevice, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
 		{"an HA group that is behind", clustered(fsm.ByDevice, onOne, "7", "8", "9"), 3, true, false, 2, ""},
-		{"one serial number and other keys", clustered(fsm.ByHand, onOne, "0", "0", "0"), 3, true, false, 2, ""},
+		{"one serial number and other keys", clustered(fsm.ByHand, onOne, "0", "0", "0"), 1, true, false, 2, ""},
 	} {
 		slot := c.state.Slots["ca"]
 		k := Of(c.state, allAnswer, time.Now())[0]
@@ -54,7 +57,7 @@ func TestCopiedByDevice(t *testing.T) {
 			}
 		}
 
-		if n := SameTokens(slot).Count([]string{"node1", "node2", "node3"}); n != c.tokens || k.Single() != c.single || k.Hidden != c.hidden || missing != c.missing {
+		if n := CountTokens(slot, []string{"node1", "node2", "node3"}); n != c.tokens || k.Single() != c.single || k.Hidden != c.hidden || missing != c.missing {
 			t.Errorf("%s: %d tokens, single %v, hidden %v, %d missing", c.name, n, k.Single(), k.Hidden, missing)
 		}
 		if seem := strings.Join(SeemReplicated(c.state, slot), " "); seem != c.seem {

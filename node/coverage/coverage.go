@@ -148,7 +148,8 @@ type comparison struct {
 	same   Tokens
 	groups [][]string // same.Groups()
 
-	unusable []string // nodes whose tokens do not count
+	unusable []string            // nodes whose tokens do not count
+	alike    map[string][]string // fsm.Slot.Lookalikes
 
 	reports *entries.Slot    // compares the names and certificates of the copies
 	ways    map[fsm.Pair]Way // where keys are copied automatically
@@ -160,7 +161,7 @@ func compareSlot(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, name
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
 		found: map[conflictQuery]string{}, same: same, groups: same.Groups(), unusable: s.Copies(slot.Label).Unusable(),
-		reports: entries.In(s, slot, now), now: now}
+		alike: slot.Lookalikes(), reports: entries.In(s, slot, now), now: now}
 }
 
 // A conflictQuery is the key for a cached result of comparison.otherKey.

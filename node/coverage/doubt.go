@@ -62,9 +62,9 @@ func (c *comparison) countCopies(k *KeyCoverage) {
 	k.Alone = c.alone(k.Counted())
 }
 
-// alone reports whether the holders have at most one token between them. It is false in a cluster of one node.
+// alone reports whether the holders are not known to have two tokens between them. It is false in a cluster of one node.
 func (c *comparison) alone(holders []string) bool {
-	return (len(holders) == 0 || c.same.One(holders)) && len(c.state.Nodes) > 1
+	return countDistinct(c.same, c.alike, holders) < 2 && len(c.state.Nodes) > 1
 }
 
 // Counted returns the holders that are known to have one and the same key, without those whose tokens cannot be used.

@@ -61,13 +61,7 @@ func (t Tokens) One(nodes []string) bool {
 
 // Count returns the number of distinct tokens that nodes see.
 func (t Tokens) Count(nodes []string) int {
-	n := 0
-	for i, node := range nodes {
-		if !slices.ContainsFunc(nodes[:i], func(before string) bool { return t.Same(before, node) }) {
-			n++
-		}
-	}
-	return n
+	return countDistinct(t, nil, nodes)
 }
 
 // Groups returns the sorted groups of nodes that share a token.

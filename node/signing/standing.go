@@ -141,7 +141,7 @@ func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 	case !slot.AllowsNew(c.Uses):
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
 	case c.May(fsm.RightSingleCopies):
-	case slot.Sync.Mode != fsm.Automatic || coverage.SameTokens(slot).Count(coverage.TakesPart(slot)) < 2:
+	case slot.Sync.Mode != fsm.Automatic || coverage.CountTokens(slot, coverage.TakesPart(slot)) < 2:
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}

@@ -29,6 +29,7 @@ type Copies struct {
 	slot    string
 	tokens  map[string]availability    // by node
 	same    func() map[string][]string // Slot.SameTokens, computed on first use
+	alike   func() map[string][]string // Slot.Lookalikes, likewise
 	backups func() []BackedUp          // State.UsableBackups, computed on first use
 	carried func() []CarriedBackup     // State.usableCarried, likewise
 }
@@ -38,6 +39,7 @@ type Copies struct {
 func (s *State) Copies(label string, offline ...string) Copies {
 	slot := s.Slots[label]
 	c := Copies{s: s, slot: label, tokens: make(map[string]availability, len(slot.Seats)), same: sync.OnceValue(slot.SameTokens),
+		alike:   sync.OnceValue(slot.Lookalikes),
 		backups: sync.OnceValue(func() []BackedUp { return s.UsableBackups(label) }),
 		carried: sync.OnceValue(func() []CarriedBackup { return s.usableCarried(label) })}
 	for node, seat := range slot.Seats {
@@ -133,6 +135,12 @@ func (c Copies) on(node, fp string) availability {
 	if !has || held[node].Removing[fp] != "" || slices.ContainsFunc(c.same()[node], removedBy) {
 		return unreachable
 	}
+
+	// A lookalike may be this very token. Once the removal there has ended, this node's own listing shows whether it was.
+	removing := func(other string) bool { return held[other].Removing[fp] != "" }
+	if slices.ContainsFunc(c.alike()[node], removing) && c.s.Protocol() >= protocolLookalikes {
+		return unreachable
+	}
 	return c.tokens[node]
 }
 
@@ -168,7 +176,7 @@ func (s Slot) SameTokens() map[string][]string {
 	serials := map[string]string{}
 	for _, node := range sorted(s.Seats) {
 		seat := s.Seats[node]
-		key := cmp.Or(seat.KeyRing, statedTransport(seat.Receiver))
+		key := seat.tokenMark()
 		// The device may not accept a transport key, so in this mode equal serial numbers also mean one token.
 		if s.Sync.Mode == ByDevice {
 			serials[seat.Serial] = cmp.Or(serials[seat.Serial], key, "serial number "+seat.Serial)

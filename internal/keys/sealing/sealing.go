@@ -128,7 +128,7 @@ func factsOf(s *fsm.State, slot fsm.Slot) slotFacts {
 		remote = remote || (seated && slices.ContainsFunc(s.Backup.Runs[node], elsewhere))
 	}
 
-	f.tokens = coverage.SameTokens(slot).Count(f.participants)
+	f.tokens = coverage.CountTokens(slot, f.participants)
 	f.restoring = s.Unfinished() && !checklist.MayClose(s, slot.Label) // a slot that is to be closed again cannot wait for the whole checklist
 
 	if !catalog.Possible(s) {

@@ -30,7 +30,7 @@ func (v *clientView) requiredCopies() int {
 }
 
 // countTokens returns the number of distinct tokens that the nodes have.
-func (v *clientView) countTokens(nodes []string) int { return coverage.SameTokens(v.slot).Count(nodes) }
+func (v *clientView) countTokens(nodes []string) int { return coverage.CountTokens(v.slot, nodes) }
 
 // participants returns the participating nodes for which f is true.
 func (v *clientView) participants(f func(node string) bool) []string {
