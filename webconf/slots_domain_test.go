@@ -1,11 +1,15 @@
 package webconf
 
 import (
+	"strings"
+	"testing"
+
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
@@ -36,5 +40,43 @@ func domainPages(v *situation.Situation, text string) (list []base.Page) {
 
 	shown := slotpages.NewDomainView(v, domains.View{Slot: "payments"}, "")
 	shown.NewSpare = "0123-4567-89AB-CDEF-GHJK-MNPQ-RSTV-WXYZ"
-	return append(list, shown.Page(nil))
+	return append(list, shown.Page(nil), newDomainPage(v, true))
+}
+
+// newDomainPage returns the form that creates a domain on a token whose SO PIN Keyferry does not have.
+func newDomainPage(v *situation.Situation, byMark bool) base.Page {
+	d := domains.View{Slot: "payments", Needs: map[string]domains.Needs{domains.Create: {Officer: true}}}
+	view := slotpages.NewDomainView(v, d, domains.Create)
+	view.ByMark = byMark
+	return view.Page(base.NewForm("domain", nil))
+}
+
+// The form links to its variant for marking the key, which asks for the recovery code instead of the SO PIN.
+func TestDomainKeyCanBeMarked(t *testing.T) {
+	files, err := base.NewStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	v := pagetest.PlainSituation(3, 1, 1)
+	for _, byMark := range []bool{false, true} {
+		page := newDomainPage(v, byMark)
+		page.Permits = func(fsm.Permission, string) bool { return true }
+		page.AddClusterData(v, page, page.Nav)
+		html, err := draw(views, page)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for text, want := range map[string]bool{`name="officer"`: !byMark, "?step=create&amp;with=mark": !byMark,
+			`name="recovery"`: byMark, `name="with" value="mark"`: byMark} {
+			if strings.Contains(string(html), text) != want {
+				t.Errorf("by mark %v: the page should have %s: %v", byMark, text, want)
+			}
+		}
+	}
 }

@@ -25,6 +25,7 @@ type domainView struct {
 
 	NewSpare string // a spare code to write down
 	BySpare  bool   // the form relocks with the spare code
+	ByMark   bool   // the form asks for no SO PIN, because a person marks the key with the HSM's tool
 
 	Open   *restore.Opened // waits for smart cards
 	Prompt *cardprompt.Prompt
@@ -61,7 +62,12 @@ func NewDomainView(s *situation.Situation, d domains.View, step string) domainVi
 }
 
 // Asks returns the secrets that the form asks for.
-func (v domainView) Asks() domains.Needs { return v.Needs[v.Step] }
+func (v domainView) Asks() domains.Needs {
+	if v.ByMark {
+		return v.Needs[v.Step].Marking(v.Step)
+	}
+	return v.Needs[v.Step]
+}
 
 // Offers reports whether the page offers a step. The step must be possible, and no other form may be shown. Beside the form for joining, steps
 // that do not change the token are still offered.
@@ -110,6 +116,7 @@ func showDomain(c *base.Call, f *base.Form) error {
 	}
 	v := NewDomainView(c.Glance(), d, f.Text("step"))
 	v.BySpare = v.Asks().Spare && f.Text("with") == "spare"
+	v.ByMark = v.Asks().Officer && f.Text("with") == "mark"
 	return c.Show(v.Page(f))
 }
 
@@ -132,7 +139,7 @@ func holdCeremony(c *base.Call) error {
 	label := c.Param("label")
 	f := c.ReadForm("domain", "recovery", "previous", "spare", "officer")
 	q := domains.Request{Step: f.Text("step"), Code: f.Code("recovery"), Previous: f.Code("previous"), Officer: f.Code("officer"),
-		Spare: f.Code("spare"), Confirm: f.Text("confirm") != ""}
+		Spare: f.Code("spare"), Confirm: f.Text("confirm") != "", Mark: f.Text("with") == "mark"}
 
 	v, err := c.Member.Domains.Run(c.Request().Context(), c.Actor, label, q)
 	switch {
@@ -140,6 +147,8 @@ func holdCeremony(c *base.Call) error {
 		return c.ShowAgain(f, CeremonyField(err), err, showDomain)
 	case v.Cards != nil:
 		return c.SeeOther(domainCardsPath(label, v.Cards.ID))
+	case q.Mark:
+		return c.Done(paths.Domain(label), "The domain key is stored on the token. Mark it as trusted with the HSM's tool, and then let the token join.")
 	}
 
 	return c.Done(paths.Domain(label), fmt.Sprintf(domainSteps[q.Step].done, label))
