@@ -111,6 +111,12 @@ func identityTemplate(name, serial string, now time.Time) *x509.Certificate {
 
 // Leaf is what a node shows on connections: to other nodes by the URI, to browsers by the host names.
 func Leaf(uri *url.URL, name string, hosts []string, public crypto.PublicKey, pic *x509.Certificate, identity crypto.Signer, now time.Time) ([]byte, error) {
+	return LeafWith(nil, uri, name, hosts, public, pic, identity, now)
+}
+
+// LeafWith is Leaf with further extensions.
+func LeafWith(extensions []pkix.Extension, uri *url.URL, name string, hosts []string, public crypto.PublicKey, pic *x509.Certificate,
+	identity crypto.Signer, now time.Time) ([]byte, error) {
 	for _, h := range hosts {
 		if !Permits(pic, h) {
 			return nil, fmt.Errorf("the identity certificate of %s is not valid for the host %s: renew it, so that it gets the current hosts of the node", pic.Subject.CommonName, h)
@@ -130,6 +136,7 @@ func Leaf(uri *url.URL, name string, hosts []string, public crypto.PublicKey, pi
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
 		URIs:                  []*url.URL{uri},
+		ExtraExtensions:       extensions,
 	}
 	nameHosts(t, hosts)
 	return x509.CreateCertificate(rand.Reader, t, pic, public, identity)

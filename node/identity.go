@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/rehearse"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cluster/lineage"
 	"github.com/keyferry/keyferry/internal/status/datadir"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/store"
@@ -65,6 +66,8 @@ type identityRecord struct {
 	NextKey     string // CKA_ID of the key that is to replace it; stored before the key is made
 	OwnerKey    string // CKA_ID of the owner certificate, and key; empty: identity.OwnerID
 	Unsettled   bool   // the admin token still has what was replaced
+
+	Lineage []byte `json:",omitempty"` // in which each earlier identity key names the next; see package lineage
 
 	Next         []byte // owner certificate of the owner that replaces Owner, DER
 	NextIdentity []byte // identity certificate that it has made, DER; used once Next is the owner
@@ -324,7 +327,8 @@ func (id *Identity) makeLeaf(rec identityRecord, pic *x509.Certificate, pik *ide
 	if err != nil {
 		return nil, err
 	}
-	return identity.Leaf(id.node.leafURI(rec.Cluster, pic), id.node.cfg.Name, id.node.hostsUnder(pic), key.(crypto.Signer).Public(), pic, pik, now)
+	uri := id.node.leafURI(rec.Cluster, pic)
+	return identity.LeafWith(lineage.Extensions(rec.Lineage), uri, id.node.cfg.Name, id.node.hostsUnder(pic), key.(crypto.Signer).Public(), pic, pik, now)
 }
 
 func sameHosts(c *x509.Certificate, hosts []string) bool {

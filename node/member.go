@@ -15,7 +15,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backups/restoreflow"
 	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
@@ -233,7 +232,7 @@ func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 	}()
 	m.link, err = cluster.NewLink(cluster.LinkConfig{
 		Cluster: rec.Cluster, Node: n.cfg.Name, Owners: m.roots, Certificate: m.Identity.Certificate,
-		Address: m.address, Admit: m.admits, Generation: m.generation, Compare: replica.Compare, Log: n.log.With("part", "link"),
+		Address: m.address, Admit: m.admits, Vouched: m.isVouchedFor, Generation: m.generation, Compare: replica.Compare, Log: n.log.With("part", "link"),
 	})
 	if err != nil {
 		return err
@@ -307,30 +306,6 @@ func (m *Member) roots() []*x509.Certificate {
 		}
 	}
 	return owners
-}
-
-// admits tells whether a certificate is that of a member: it is for the registered identity key, whichever owner has
-// certified that. A node that was away may have missed that another got a new key, and learns of it only from a node
-// that it admits. So while it sees no majority, it also admits a key that the current owner has certified in that name,
-// and that has never been a member's. Its certificate must be later than the registered one, or name the same admin token.
-func (m *Member) admits(name string, pic *x509.Certificate) error {
-	n, err := m.known(name)
-	key := fsm.KeyHash(pic)
-	if err != nil || n.Admits(key) {
-		return err
-	}
-
-	s := m.State()
-	refused := fmt.Errorf("the identity key is not the one that node %q is known by", name)
-	switch {
-	case m.Cluster.Status().Quorum, pic.Subject.CommonName != name, n.Had(key), s.KnowsIdentity(key):
-		return refused
-	case !isLater(pic, n) && !newWithoutDate(s, n, pic):
-		return refused
-	case identity.MadeBy(pic, identity.OwnerOf(pic, m.Identity.Owners())) != nil:
-		return refused
-	}
-	return nil
 }
 
 // State is the replicated state as this node knows it, or the view of it for a member from For.

@@ -22,7 +22,7 @@ import (
 //  1. the new key is made on the admin token, beside the present one;
 //  2. the owner certifies it;
 //  3. the cluster registers it (node.identity), and admits both from then on;
-//  4. the node signs with the new one, and its TLS certificate is made anew with it;
+//  4. the old key vouches for the new one; the node signs with the new one, and its TLS certificate is made anew with it;
 //  5. the keys that it receives by are stated anew, and requests that came by old connections end;
 //  6. the node says that it has changed over (node.retire), and only the new key is admitted;
 //  7. the old key is destroyed.
@@ -61,34 +61,19 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 	})
 }
 
-// isLater reports whether a certificate begins after the registered one of n. Older versions tell a new key by that alone.
-func isLater(pic *x509.Certificate, n fsm.Node) bool {
-	registered, err := x509.ParseCertificate(n.Identity)
-	return err == nil && pic.NotBefore.After(registered.NotBefore)
-}
-
-// newWithoutDate reports whether a key that s does not know counts as a new one of n, however early its certificate begins. The owner
-// must have certified it for the admin token of n. An offline owner may also have certified a node of that name in another cluster,
-// and s knows nothing of that cluster's keys, not even of the stolen ones.
-func newWithoutDate(s *fsm.State, n fsm.Node, pic *x509.Certificate) bool {
-	registered, err := x509.ParseCertificate(n.Identity)
-	return err == nil && pic.Subject.SerialNumber == registered.Subject.SerialNumber && !s.MayHaveForgotten(n, pic.NotBefore)
-}
-
-// checkAbsent refuses a certificate for a new key that a node which is away would not accept on its return; see admits.
+// checkAbsent refuses a certificate for a new key that a node which is away would not accept on its return. Older versions read no
+// lineage, and tell a new key only by its date.
 func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error {
 	s := rn.m.State()
-	self := s.Nodes[rn.m.Name()]
-	current, err := x509.ParseCertificate(self.Identity)
-	if err != nil || isLater(pic, self) {
+	current, err := x509.ParseCertificate(s.Nodes[rn.m.Name()].Identity)
+	if err != nil || pic.NotBefore.After(current.NotBefore) {
 		return err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		admitsIt := s.Nodes[name].Protocol >= fsm.ProtocolRetired && newWithoutDate(s, self, pic)
-		if name == self.Name || admitsIt {
+		if name == rn.m.Name() || s.Nodes[name].Protocol >= protocolLineage {
 			continue
 		}
 		if _, err := rn.m.Peers.health(ctx, name); err != nil {
@@ -205,7 +190,7 @@ func (rn *renewal) useRegistered(ctx context.Context, n fsm.Node) error {
 		return err
 	}
 	rn.awaitOthers(ctx)
-	return rn.m.Identity.changeKey(key, pic, rn.m.node.cfg.Now())
+	return rn.m.Identity.changeKey(key, pic, rn.vouch(pik, pic), rn.m.node.cfg.Now())
 }
 
 // awaitOthers waits until the nodes that answer know what this one knows now. One that does not know of a new key yet
@@ -224,11 +209,12 @@ func (rn *renewal) awaitOthers(ctx context.Context) {
 	}
 }
 
-// changeKey uses another identity key, with a TLS certificate that it has made.
-func (id *Identity) changeKey(key *identity.Key, pic *x509.Certificate, now time.Time) error {
+// changeKey uses another identity key, with a TLS certificate that it has made. vouched is the lineage that ends with that key.
+func (id *Identity) changeKey(key *identity.Key, pic *x509.Certificate, vouched []byte, now time.Time) error {
 	id.mu.Lock()
 	rec := id.rec
 	id.mu.Unlock()
+	rec.Lineage = vouched
 	leaf, err := id.makeLeaf(rec, pic, key, now)
 	if err != nil {
 		return err
@@ -237,6 +223,7 @@ func (id *Identity) changeKey(key *identity.Key, pic *x509.Certificate, now time
 	defer id.mu.Unlock()
 	rec = id.rec
 	rec.Identity, rec.Leaf, rec.LeafUnder, rec.IdentityKey, rec.NextKey, rec.Unsettled = pic.Raw, leaf, pic.Raw, rec.NextKey, "", true
+	rec.Lineage = vouched
 	if err := id.node.saveIdentity(&rec); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-// One offline owner can certify nodes of the same name in two clusters. Their admin tokens differ.
+// One offline owner can certify nodes of the same name in two clusters, even for the same admin token.
 func TestEarlierNamesakeIsNotAdmitted(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
@@ -24,7 +24,7 @@ func TestEarlierNamesakeIsNotAdmitted(t *testing.T) {
 		der := need(owner.Identity.certify(owner.State(), request, identity.Created(registered).Add(-time.Minute)))(t)
 		return need(x509.ParseCertificate(der))(t)
 	}
-	successor := earlier(registered.Subject.SerialNumber)
+	sameToken := earlier(registered.Subject.SerialNumber)
 	namesake := earlier("0123456789abcdef")
 
 	nodetest.Eventually(t, "all nodes vote", func() bool { return len(owner.Cluster.Status().Voters) == 3 })
@@ -32,10 +32,10 @@ func TestEarlierNamesakeIsNotAdmitted(t *testing.T) {
 	members[2].node.Close()
 	nodetest.Eventually(t, "node1 sees no majority", func() bool { return !owner.Cluster.Status().Quorum })
 
-	if err := owner.admits("node2", successor); err != nil {
-		t.Errorf("a new key on the admin token of node2: %v", err)
-	}
-	if owner.admits("node2", namesake) == nil {
-		t.Error("node1 admits an earlier certificate for another admin token")
+	leaf := need(other.Identity.Certificate())(t).Leaf
+	for _, pic := range []*x509.Certificate{sameToken, namesake} {
+		if owner.admits("node2", pic) == nil || owner.isVouchedFor("node2", pic, leaf) {
+			t.Errorf("node1 admits an earlier certificate for the admin token %s", pic.Subject.SerialNumber)
+		}
 	}
 }

@@ -375,7 +375,7 @@ func TestKeysReplacedAtOnce(t *testing.T) {
 	t.Parallel()
 	clock := &wrongClock{}
 	members := newCluster(t, 3, func(c *Config) {
-		c.Protocol = fsm.ProtocolRetired - 1
+		c.Protocol = protocolLineage - 1
 		c.ClockLimit = 2 * time.Minute
 		if c.Name == "node1" {
 			c.Now = clock.now

@@ -70,6 +70,10 @@ type Config struct {
 	// replays may lack the leader, and would shut it out.
 	Admit func(node string, identity *x509.Certificate) error
 
+	// Vouched reports whether a node that Admit has refused may connect all the same, because its leaf proves that the identity has
+	// replaced the registered one. It may be nil.
+	Vouched func(node string, identity, leaf *x509.Certificate) bool
+
 	// Compare is called before each connection for Raft, which is not made if it fails. It may be nil.
 	Compare func(ctx context.Context, node string) error
 
@@ -272,5 +276,5 @@ func (l *Link) checkPeer(p peer) error {
 	if p.generation != l.cfg.Generation() {
 		return ErrApart
 	}
-	return l.cfg.Admit(p.node, p.identity)
+	return l.admit(p.node, p.identity, p.leaf)
 }

@@ -70,5 +70,5 @@ func (l *Link) checkProbed(node string, p Probed) error {
 	if err := p.Leaf.CheckSignatureFrom(p.Identity); err != nil {
 		return errors.New("the certificate of the other side was not made by an identity key")
 	}
-	return l.cfg.Admit(node, p.Identity)
+	return l.admit(node, p.Identity, p.Leaf)
 }

@@ -27,6 +27,7 @@ func NodeURI(cluster, node string) *url.URL {
 type peer struct {
 	node     string
 	identity *x509.Certificate
+	leaf     *x509.Certificate
 	expires  time.Time // of the leaf
 
 	generation string // of the cluster, in which the connection was made
@@ -67,11 +68,20 @@ func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, err
 		return peer{}, err
 	}
 	identity := proved[1]
-	if err := l.cfg.Admit(node, identity); err != nil {
+	if err := l.admit(node, identity, leaf); err != nil {
 		return peer{}, fmt.Errorf("node %q is not admitted: %v", node, err)
 	}
 	_, generation, _ := strings.Cut(cs.NegotiatedProtocol, generationMark)
-	return peer{node, identity, leaf.NotAfter, generation}, nil
+	return peer{node, identity, leaf, leaf.NotAfter, generation}, nil
+}
+
+// admit returns why a node may not connect with these certificates, or nil.
+func (l *Link) admit(node string, identity, leaf *x509.Certificate) error {
+	err := l.cfg.Admit(node, identity)
+	if err != nil && l.cfg.Vouched != nil && l.cfg.Vouched(node, identity, leaf) {
+		return nil
+	}
+	return err
 }
 
 // verifyChain builds the chain from leaf to a root. P-521 signatures take most of the time of a handshake, and several handshakes

@@ -204,7 +204,6 @@ func TestRemovedAccountLeavesRemovedSlots(t *testing.T) {
 
 func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 	s := withoutScopes(rootSlot(t, Generated))
-	s.Cluster.AllRetired = false // an older version has created the cluster
 	n := s.Nodes["node2"]
 	n.Protocol = 3
 	s.Nodes = with(s.Nodes, "node2", n)

@@ -149,7 +149,7 @@ func (c *CreateCluster) apply(s *State, m Meta) error {
 		return refuse("speaks-for-another", m.Node, c.Node.Name)
 	}
 	n := c.Node.keeping(Node{Status: Connected, Joined: m.Time})
-	s.Cluster = Info{ID: c.ID, Name: c.Name, Created: m.Time, Owner: c.Owner, AllRetired: n.Protocol >= ProtocolRetired}
+	s.Cluster = Info{ID: c.ID, Name: c.Name, Created: m.Time, Owner: c.Owner}
 	s.Nodes = with(s.Nodes, n.Name, n)
 	return nil
 }

@@ -90,8 +90,7 @@ type Info struct {
 	Next   []byte   `json:"next,omitempty"`   // the owner that replaces it, DER: a root, too, while the nodes change over
 	Former [][]byte `json:"former,omitempty"` // owners before, oldest first: only what was signed then is held to them
 
-	Retired    []string `json:"retired,omitempty" since:"7"`     // KeyHash of the identity keys that Nodes no longer lists, oldest first
-	AllRetired bool     `json:"all_retired,omitempty" since:"7"` // Retired lacks none; false in a cluster that an older version has created
+	Retired []string `json:"retired,omitempty" since:"7"` // KeyHash of the identity keys that Nodes no longer lists, oldest first
 }
 
 // Hash is the SHA-256 of the canonical form of s, in hexadecimal. Nodes at the same Index have the same

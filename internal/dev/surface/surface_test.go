@@ -44,6 +44,8 @@ var allowed = map[string]string{
 	"hsm/hsmtest.P11KitServer": standIn,
 	"hsm/hsmtest.PKCS11Proxy":  standIn,
 
+	"identity.LeafWith": "it is the released function Leaf with one more parameter",
+
 	"node/approvals.CompareSets": policySets,
 	"node/approvals.Nearest":     policySets,
 	"node/approvals.SetView":     policySets,
