@@ -26,6 +26,7 @@ func returnActions() []action {
 			when: func(w *world, t target) bool {
 				return repairs(w, t) && t.m == nil && w.left[t.node] != nil && w.allRunning() && w.find(func(k *key) bool { return w.twin(k) != nil }) == nil
 			}},
+		{name: "give-way", weight: 2, takes: aNode, when: maySplit, run: (*world).giveWay},
 	}
 }
 
@@ -154,8 +155,12 @@ func (w *world) returnNode(t target) error {
 	if err := w.restart("stop", m); err != nil {
 		return err
 	}
+	return w.joinAgain(m)
+}
 
-	i, err := w.invite(t.node)
+// joinAgain lets a running machine join that has left its cluster, and checks that its tokens come back.
+func (w *world) joinAgain(m *machine) error {
+	i, err := w.invite(m.name)
 	if err != nil {
 		return err
 	}

@@ -238,7 +238,7 @@ func (m *machine) slotGrants(slot string) (list []slotGrant, err error) {
 
 // disturbs reports whether an action is a fault or a recovery. The keys and grants that it takes or brings back are in no dry run.
 func disturbs(name string) bool {
-	others := []string{"fail-token", "repair-token", "force-recovery", "force-lagging-node", "return-node", "restore-cluster", comparedRestore}
+	others := []string{"fail-token", "repair-token", "force-recovery", "force-lagging-node", "return-node", "give-way", "restore-cluster", comparedRestore}
 	return slices.Contains(others, name) || slices.ContainsFunc(machineActions(), func(a action) bool { return a.name == name })
 }
 

@@ -50,6 +50,8 @@ type program struct {
 	closes  bool // it closes clients
 	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
 
+	givesWay bool // it has "repair --two-clusters"
+
 	records bool // its clients can have a record of each use
 
 	hasSets  bool // it has sets of policies
@@ -90,6 +92,7 @@ func loadProgram(path string) (program, error) {
 		clock:     hasClockConstant(path),
 
 		placeholders: knows("keys", "certify", "--placeholder"),
+		givesWay:     knows("repair", "--two-clusters"),
 		findsWay:     knows("keys", "restore", "--escrow"),
 	}, nil
 }
