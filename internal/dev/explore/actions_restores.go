@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// asksForFile matches the refusals of "keys restore" that advise to name a backup file, in the words of each release.
+var asksForFile = regexp.MustCompile(`backup restore FILE|with --file`)
+
 // restoreKey brings back a key of which no copy is left.
 func (w *world) restoreKey(t target) error {
 	path, err := w.fileWith(t.k)
@@ -31,7 +34,7 @@ func (w *world) restoreKey(t target) error {
 
 	came, failed := w.restoreWith(t, c.code, args...)
 	// Only the node that stored a backup knows its keys, and those of a removed token have not vanished.
-	if args[0] == "keys" && refused(failed) && (w.nodeLost || w.emptied[t.slot] || strings.Contains(failed.Error(), "backup restore FILE")) {
+	if args[0] == "keys" && refused(failed) && (w.nodeLost || w.emptied[t.slot] || asksForFile.MatchString(failed.Error())) {
 		came, failed = w.restoreWith(t, c.code, slices.Concat([]string{"backup", "restore", path, "--slot", t.slot, "--key"}, args[3:])...)
 	}
 	if (failed != nil && !refused(failed)) || slices.Contains(came, t.k) {
@@ -113,7 +116,7 @@ func (w *world) restoreFromFile(t target) error {
 
 	var predicted []*key
 	for _, k := range w.keys {
-		if regexp.MustCompile(k.fingerprint[:16] + ` +restored`).MatchString(shown) {
+		if regexp.MustCompile(k.fingerprint[:16] + ` +(would be )?restored`).MatchString(shown) { // earlier releases say "restored"
 			predicted = append(predicted, k)
 		}
 	}
