@@ -58,17 +58,18 @@ var (
 	gaugeSlotOpen    = gauge("slot_open", "1 if the slot is active on the node, so that its keys can be listed, sent and received there.", "slot", "node")
 	gaugeDeactivated = gauge("slot_deactivated",
 		"1 if the slot is closed on the node on purpose: "+
-			"a person has deactivated it, or it is the slot of a root CA, which stays closed until it has to sign.", "slot", "node")
+			"a person has deactivated it, or it stays closed until it has to sign, as on an offline machine or for a root CA.", "slot", "node")
 	gaugeOverdue = gauge("overdue_seconds",
 		"How long the node has been failing to find out something, or to report it to the other nodes. "+
 			"The label \"what\" says what is overdue, such as the list of a slot's keys (keys) or audit entries (audit), and \"name\" "+
-			"has the slot or application. Left out if nothing is overdue.", "node", "what", "name")
+			"has the slot or application, if any. Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted",
 		"Number of keys on the node's token that Keyferry neither shows nor copies, because the slot has more keys than a "+
 			"slot may have. Left out if there are none.", "slot", "node")
 	gaugeReady = gauge("slot_keys",
 		"Number of keys in the slot that are (ready=\"true\") or are not (ready=\"false\") on as many nodes as the slot "+
-			"requires. A key on too few nodes is not counted if a person has accepted that it stays in its HSM.", "slot", "ready")
+			"requires. Only nodes on which the key has the state present count. "+
+			"A key on too few nodes is not counted if it is being deleted, or a person has accepted that it stays in its HSM.", "slot", "ready")
 	gaugeStays = gauge("keys_staying",
 		"Number of keys in the slot that cannot be copied to the nodes that lack them, such as non-extractable keys. "+
 			"accepted=\"true\" counts those for which a person has accepted that they stay in their HSM.", "slot", "accepted")
@@ -78,12 +79,13 @@ var (
 		"Number of the slot's keys that have this state on the node, such as present or missing. "+
 			"Left out for states that no key has.", "slot", "node", "state")
 	gaugeAlone = gauge("keys_alone",
-		"Number of the slot's keys whose only copy is on this node's token. "+
-			"A key is not counted if a person has accepted that it stays in its HSM.", "slot", "node")
+		"Number of the slot's keys whose only copy is on the token of the node in the label. "+
+			"If several nodes see that token, the key is counted for one of them. "+
+			"A key is not counted if it is being deleted, or a person has accepted that it stays in its HSM.", "slot", "node")
 	gaugeGap = gauge("gap_age_seconds",
 		"The longest time for which a node has lacked a key of the slot, or has had an incomplete copy, by the key's state "+
 			"on that node. A missing key is not counted if a person has accepted that it stays in its HSM. "+
-			"Left out if no node lacks anything.", "slot", "state")
+			"Left out for states without such a key.", "slot", "state")
 	gaugePackages = gauge("packages_underway",
 		"Number of the slot's key packages that have not expired, and that a receiving node has yet to import.", "slot")
 
