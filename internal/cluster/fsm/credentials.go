@@ -131,9 +131,9 @@ var afterTheft = map[Credential]CredentialRule{
 	SigningTokens: {Ends, "All client secrets end, because HTTPS clients may have sent them to the stolen node. " +
 		"Revoke each client that had a secret, and add it again to get a new secret.", protocolCredentials, suspendClients(SigningTokens)},
 	SigningCerts: stay("A client's private key never reaches a node, so the thief does not have it."),
-	Enrollments: stay("A client's private key never leaves the client's machine. " +
-		"But if an attacker has controlled the node while it ran, enroll again, with new enrollment codes, the clients that " +
-		"enrolled or renewed their certificates on that node."),
+	Enrollments: stay("A client's private key never reaches a node, so the thief does not have it. " +
+		"But if an attacker has controlled the node while it ran, find the clients that enrolled or renewed their certificates there. " +
+		"Enroll these clients again, with new enrollment codes."),
 	EnrollmentCodes: {Ends, "All unused enrollment codes end, because the stolen node may have displayed them, or received them " +
 		"from a client.", protocolCredentials, endEnrollmentCodes},
 	Invitations: {Ends, "All unused invitations end, because the stolen node may have displayed them.", 1, endInvitations},
