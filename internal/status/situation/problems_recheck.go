@@ -11,7 +11,7 @@ var (
 
 	rolledBack = define(Kind{Code: "rolled_back", severity: Bad, link: openChecklist,
 		Says: "The cluster was rolled back: a stored backup has changes that it lacks.",
-		remedy: "Closed or revoked clients and removed accounts may work again, and each CRL needs a decision. " +
+		remedy: "Closed or revoked clients and removed accounts may work again, and CRLs may lack revocations. " +
 			`Keep that backup, and work through "keyferry backup checklist".`})
 	recoveryUnchecked = define(Kind{Code: "recovery_unchecked", severity: Warn, Plain: true, link: openChecklist,
 		Says:   "The checks after a forced recovery or a rollback are not finished.",

@@ -253,7 +253,7 @@ var (
 		remedy: "With its PIN and the disk of a node, such a card still counts as one custodian. Give the slot a new authentication code on all its nodes."})
 	cardLost = define(Kind{Code: "backup_card_lost", severity: Warn,
 		Says:   "The lost smart card {subject} still opens the keys in new backups.",
-		remedy: "A security officer has to replace it for backups, too."})
+		remedy: "A security officer has to replace it in the list of the cards that protect backups."})
 )
 
 // custodyProblems reports shared codes that too few custodians can rebuild, and lost cards with a share of a code or of the backup key.

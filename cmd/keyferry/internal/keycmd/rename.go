@@ -15,8 +15,8 @@ func keysRename(a *base.App) *cobra.Command {
 		Use:   "rename SLOT KEY [LABEL] [--id HEX]",
 		Short: "Change the label or ID of a key",
 		Long: `Change the label or ID of a key on this node's token, and of its public key and certificates.
-Programs that look for the old names no longer find it. The other nodes follow if the keys of
-the slot are copied automatically or after release. Otherwise they keep the old names.`,
+Programs that look for the old names no longer find it. The other nodes rename their copies if
+the slot's keys are copied automatically or after release. Otherwise they keep the old names.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if n.Label == "" && n.ID == "" {
