@@ -167,8 +167,12 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 
 	token := mod.Token(rec.Serial)
 	if err := token.LoginSince(ctx, code, entered); err != nil {
+		cause := err
 		err = codeError(rec.Slot, err)
 		reason := acts.Line(err.Error())
+		if errors.Is(cause, hsm.NoToken) { // whoever shows the reason names the slot
+			reason = acts.Line(cause.Error())
+		}
 		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // the other node's change of the code is still the cause
 			reason = waitingReason(rec)
 		}

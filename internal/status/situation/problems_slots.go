@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -24,12 +23,6 @@ type slotSeat struct {
 // needsActivation reports whether the slot is closed, and a user with the code or its custodians can open it.
 func (s slotSeat) needsActivation() bool {
 	return s.State == fsm.Down && s.Mode != fsm.Generated
-}
-
-// cause returns the reason for a sentence that already names the slot.
-func (s slotSeat) cause() string {
-	reason := strings.TrimPrefix(s.Reason, fmt.Sprintf("slot %q: ", s.Label))
-	return strings.Replace(reason, ": "+hsm.NoToken.String(), " is missing", 1)
 }
 
 func (v *Situation) meantClosed(s slotSeat) bool {
@@ -112,7 +105,7 @@ func (v *Situation) slotProblems() (list []Problem) {
 			manual = append(manual, s)
 		case s.State == fsm.Broken && s.Node == v.Node && enabled && !module.Up: // moduleStopped covers it
 		default:
-			why := [2]string{s.Node, words.Stopped(s.cause())}
+			why := [2]string{s.Node, words.Stopped(s.Reason)}
 			broken[why] = append(broken[why], s.Label)
 		}
 	}

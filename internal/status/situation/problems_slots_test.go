@@ -1,10 +1,8 @@
 package situation
 
 import (
-	"fmt"
 	"testing"
 
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -13,13 +11,5 @@ func TestCodeNotChanged(t *testing.T) {
 	v := &Situation{Node: "node1", State: &fsm.State{Slots: map[string]fsm.Slot{"ca": {Seats: seats}}}}
 	if got := v.oldCodeProblems(); len(got) != 1 || got[0].Text != "The authentication code of slot ca was changed on another node, but not on node2." {
 		t.Errorf("%+v", got)
-	}
-}
-
-func TestMissingTokenIsNamedOnce(t *testing.T) {
-	_, err := hsm.Info{}.Find("d0ed", "ca")
-	seat := slotSeat{"ca", fsm.Seat{Reason: fmt.Sprintf("slot %q: %v", "ca", err)}}
-	if got := seat.cause(); got != "token d0ed is missing: the module does not show it; is the device connected?" {
-		t.Error(got)
 	}
 }
