@@ -108,7 +108,7 @@ var (
 	jws          = regexp.MustCompile(`"(eyJ[\w-]{21})[\w.-]+"`)
 	testPath     = regexp.MustCompile(`(/tmp|/dev/shm)/[^/" ]+(/\d+)?`)
 	localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
-	secretValue  = regexp.MustCompile(`"(code|temporary_password|secret|access_token)":"[^"]+"`)
+	secretValue  = regexp.MustCompile(`"(code|enrollment_code|temporary_password|secret|access_token)":"[^"]+"`)
 )
 
 // asExample shortens a response, and removes its secrets and what belongs to the machine of the test.
