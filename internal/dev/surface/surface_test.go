@@ -46,6 +46,8 @@ var allowed = map[string]string{
 
 	"identity.LeafWith": "it is the released function Leaf with one more parameter",
 
+	"node/coverage.CountTokens": "it counts the released type Tokens, as the coverage of that package does",
+
 	"node/approvals.CompareSets": policySets,
 	"node/approvals.Nearest":     policySets,
 	"node/approvals.SetView":     policySets,
