@@ -167,12 +167,8 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 
 	token := mod.Token(rec.Serial)
 	if err := token.LoginSince(ctx, code, entered); err != nil {
-		cause := err
+		reason := closedReason(rec.Slot, err)
 		err = codeError(rec.Slot, err)
-		reason := acts.Line(err.Error())
-		if errors.Is(cause, hsm.NoToken) { // whoever shows the reason names the slot
-			reason = acts.Line(cause.Error())
-		}
 		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // the other node's change of the code is still the cause
 			reason = waitingReason(rec)
 		}
@@ -262,7 +258,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 			t.open = true
 		case e.Serial != "": // the token did not open again
 			t.state = fsm.Down
-			t.reason = acts.Line(codeError(t.rec.Slot, e.Err).Error())
+			t.reason = closedReason(t.rec.Slot, e.Err)
 			t.open = false
 			if t.refuse(e.Err) {
 				refused = append(refused, t.rec)

@@ -49,6 +49,14 @@ func codeError(slot string, err error) error {
 	return acts.Refusing(errs.Explain(err, "%s", text))
 }
 
+// closedReason says why a token has not opened. For a missing token it leaves out the slot, which the alert names itself.
+func closedReason(slot string, err error) string {
+	if errors.Is(err, hsm.NoToken) {
+		return acts.Line(err.Error())
+	}
+	return acts.Line(codeError(slot, err).Error())
+}
+
 // KeepsCodesOf reports whether the node stores codes for a module's tokens, including those of removed slots.
 func (s *table) KeepsCodesOf(module string) bool {
 	return slices.ContainsFunc(s.recordsOf(module), func(r seatRecord) bool { return r.Code != nil || r.Pending != nil })
