@@ -91,6 +91,7 @@ func (a *Approvals) List(actor fsm.Actor) []View {
 // Get returns one request.
 func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	s := a.h.StateFor(actor)
+	hidden := s.Hidden()
 	approval, ok := s.Whole().Approvals[id]
 	if ok {
 		s, ok = stateFor(s, approval, actor, time.Now())
@@ -107,6 +108,7 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
 	if v.State == fsm.ApprovalWaiting {
 		v.Notes = append(v.Notes, consequences(s, approval)...)
+		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
 		if remove, _ := approval.Asks().(*fsm.RemoveNode); remove != nil && remove.Node == a.h.Name() {
 			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
 		}

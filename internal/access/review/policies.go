@@ -44,11 +44,8 @@ func (c *comparison) comparePolicies(where string, was, is map[string]fsm.Policy
 
 // warnOfGapsInSets names the slots whose own set depends on a policy that the command removes elsewhere.
 func (c *comparison) warnOfGapsInSets() {
-	for _, label := range fsm.SlotsUnderSet(c.After) {
-		gap := fsm.SetGap(c.After, label)
-		if gap != nil && fsm.SetGap(c.Before, label) == nil {
-			c.add(Access, "Two-person rule of slot "+label, "It no longer holds, because %s.", fsm.AsError(gap).Message)
-		}
+	for _, set := range explain.BrokenSets(c.Before, c.After, c.Before.Hidden()) {
+		c.add(Access, "Two-person rule of slot "+set.Slot, "It no longer holds, because %s.", set.Why)
 	}
 }
 
