@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -37,6 +38,36 @@ func TestRemovalFromALookalike(t *testing.T) {
 		s.Keys["ca"]["node1"] = held
 		if usable := s.Copies("ca").Usable("node2", "f1"); usable != c.usable {
 			t.Errorf("%s: usable is %v", c.name, usable)
+		}
+	}
+}
+
+// All three tokens have one serial number, and two have a transport key. Those are two copies, whichever node lacks one.
+func TestLookalikeHidesNoOtherTokens(t *testing.T) {
+	nodes := []string{"node1", "node2", "node3"}
+	held := map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}
+	for _, without := range nodes {
+		s := seeing(clustered(fsm.ByHand, held, "7", "7", "7"), except(nodes, []string{without})...)
+		k := Of(s, allAnswer, moment)[0]
+		if n := CountTokens(s.Slots["ca"], nodes); n != 2 || k.Single() {
+			t.Errorf("%s has no transport key: %d tokens, single %v", without, n, k.Single())
+		}
+	}
+}
+
+func TestLookalikesAreExplained(t *testing.T) {
+	held := map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}}
+	for name, c := range map[string]struct {
+		state     *fsm.State
+		explained bool
+	}{
+		"one serial number":  {clustered(fsm.ByHand, held, "7", "7", "9"), true},
+		"two serial numbers": {clustered(fsm.ByHand, held, "7", "8", "9"), false},
+		"one transport key":  {seeing(clustered(fsm.ByHand, held, "7", "7", "9"), "node1 node2"), false},
+	} {
+		words := Of(c.state, allAnswer, moment)[0].LookalikeWords()
+		if strings.Contains(words, "node1 and node2 have the same serial number") != c.explained {
+			t.Errorf("%s: %q", name, words)
 		}
 	}
 }

@@ -61,6 +61,16 @@ func onlyLocal(s *fsm.State) {
 	}
 }
 
+// lookingAlike gives all tokens one serial number, and no transport key.
+func lookingAlike(s *fsm.State) {
+	for node, seat := range s.Slots[slot].Seats {
+		seat.Serial = "7"
+		seat.Receiver = ""
+		seat.Software = false
+		s.Slots[slot].Seats[node] = seat
+	}
+}
+
 func upgrading(s *fsm.State) {
 	n := s.Nodes["node2"]
 	n.Protocol = 6
@@ -87,6 +97,7 @@ func TestConditions(t *testing.T) {
 		{"its program knows no doubt", stateWith(2, atOnce, traits("u1")), "a verified copy on node2"},
 		{"another node has sealed it", stateWith(2, atOnce, onNode2(func(h *fsm.Held) { h.Extractable = false })), "on node1 " + ready},
 		{"one token", stateWith(1, backupFirst), "waits for a second token"},
+		{"tokens that look alike", stateWith(2, backupFirst, lookingAlike), "the tokens of node1 and node2 count as one"},
 		{"the setting needs no backup", stateWith(2, atOnce, onlyLocal), ready},
 		{"only local backups", stateWith(2, backupFirst, onlyLocal), "a backup on another machine, which needs a destination there"},
 		{"likewise during an upgrade", stateWith(2, backupFirst, onlyLocal, upgrading), "a backup on another machine"},

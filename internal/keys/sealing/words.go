@@ -59,9 +59,22 @@ func (o Order) Progress(s *fsm.State) string {
 	case len(o.Nodes) == 0:
 		return "the copies that are still extractable are on tokens that do not participate, or that cannot send them"
 	case len(o.Waits) > 0:
-		return "it waits for " + Awaited(o.Waits)
+		return "it waits for " + Awaited(o.Waits) + o.lookalikeNote(slot)
 	}
 	return "it becomes so on " + text.Some(o.Nodes, maxNodes) + " as soon as the slot is active there"
+}
+
+// lookalikeNote explains why the order waits for a second token although the slot seems to have several. It is empty otherwise.
+func (o Order) lookalikeNote(slot fsm.Slot) string {
+	if !o.WaitsFor(SecondToken) {
+		return ""
+	}
+
+	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Lookalikes())), func(node string) bool { return !slot.Takes(node) })
+	if len(nodes) < 2 {
+		return ""
+	}
+	return " (the tokens of " + text.Some(nodes, maxNodes) + " count as one, because they have the same serial number and nothing else tells them apart)"
 }
 
 // Unable returns why a token that participates under some settings cannot seal keys, or "".

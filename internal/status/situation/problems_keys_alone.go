@@ -68,6 +68,8 @@ type AloneOnNode struct {
 
 	backedUp int // keys that a stored backup restores
 	noSlot   int // keys whose slot no other node has
+
+	alike bool // only equal serial numbers suggest that the nodes see one token
 }
 
 func (a AloneOnNode) where() string {
@@ -93,6 +95,9 @@ func (a AloneOnNode) Remedy() string {
 	remedy := fmt.Sprintf("Copy %s to a second node", keys)
 	hsm := "that HSM"
 	switch {
+	case a.alike:
+		remedy = fmt.Sprintf("These nodes report the same serial number, and nothing else tells their tokens apart. Copy %s to a node with another HSM", keys)
+		hsm = "this one"
 	case len(a.Nodes) > 1:
 		remedy = fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM", keys)
 		hsm = "this one"
@@ -128,7 +133,7 @@ func (v *Situation) alone() (list []AloneOnNode) {
 			i := slices.IndexFunc(list, func(a AloneOnNode) bool { return slices.Equal(a.Nodes, token) })
 			if i < 0 {
 				i = len(list)
-				list = append(list, AloneOnNode{Nodes: token})
+				list = append(list, AloneOnNode{Nodes: token, alike: k.LookalikeWords() != ""})
 			}
 			list[i].Keys = append(list[i].Keys, KeyName(k.Key))
 			key := slotKey{k.Slot, k.Key.Fingerprint}
