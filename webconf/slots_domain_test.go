@@ -1,9 +1,11 @@
 package webconf
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
@@ -11,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
+	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // domainPages returns the page of a key domain with each form, and without one.
@@ -79,4 +82,27 @@ func TestDomainKeyCanBeMarked(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Sending that form stores the domain key without the SO PIN. The token stays outside the domain until the key is marked.
+func TestMarkingFormStoresTheDomainKey(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	shown, err := a.Backups.NewCode(root, true)
+	succeeds(t, err)
+	code := string(shown)
+	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, []byte(code)))
+	a.slot(t, "ca", fsm.Manual)
+
+	path := paths.Domain("ca")
+	b.get(path+"?step=create&with=mark").wants(t, http.StatusOK, "You mark the key with the HSM")
+	page := b.follow(b.post(path, "step", domains.Create, "with", "mark", "recovery", code))
+
+	slot := a.State().Slots["ca"]
+	if slot.Domain.ID == "" || !slot.OutsideDomain(a.Name()) {
+		t.Fatalf("the domain is %q, and the token is outside: %v", slot.Domain.ID, slot.OutsideDomain(a.Name()))
+	}
+	page.wants(t, http.StatusOK, "The domain key is stored on the token", hsm.DomainKey+"/"+slot.Domain.ID, "Join key domain")
 }
