@@ -111,39 +111,103 @@ type lifetime struct {
 // enter makes the node a member by its record. With bootstrap it begins the log of a new cluster.
 func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) error {
 	n.applyConfig() // a node that enters a rehearsal loses its recipients first
-	id, err := newIdentity(n, rec)
+	id, err := n.openIdentity(ctx, rec)
 	if err != nil {
 		return err
 	}
-	// Without its HSM a node still takes part, with the TLS certificate it has.
-	if err := id.openSoon(ctx); err != nil {
-		if id.leaf == nil {
-			return err
-		}
-		n.log.Error("the admin token cannot be activated; this node goes on without signing", "error", err)
-	}
-	if err := id.renewLeaf(n.cfg.Now()); err != nil && id.leaf == nil {
-		return err
-	}
-	if err := id.writeOwners(); err != nil {
-		return err
-	}
+
 	m := &Member{Identity: id, node: n, log: n.log, lifetime: new(lifetime)}
 	m.renewal, m.standing, m.Trust = &renewal{m: m}, &standing{m: m}, &Trust{m}
 	if err := m.connect(rec, bootstrap); err != nil {
 		return err
 	}
-	if m.Syslog, err = audit.NewSyslog(m.host, n.syslogConfig()); err != nil {
+	if err := m.createParts(); err != nil {
 		m.link.Close()
+		return err
+	}
+
+	m.serveClients()
+	if rec.Complete {
+		if err := id.complete(); err != nil { // not rec, which is from before the TLS certificate was made
+			m.link.Close()
+			return err
+		}
+	}
+
+	n.recordName(rec)
+	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
+		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Peers: m.Forward})
+	m.ready.Store(true)
+	m.run()
+
+	n.mu.Lock()
+	n.member = m
+	n.mu.Unlock()
+	n.applyConfig() // of a reload since the parts were created
+	n.entrance.end()
+	return nil
+}
+
+// openIdentity returns the identity of a record, with a TLS certificate.
+func (n *Node) openIdentity(ctx context.Context, rec identityRecord) (*Identity, error) {
+	id, err := newIdentity(n, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	// Without its HSM a node still takes part, with the TLS certificate it has.
+	if err := id.openSoon(ctx); err != nil {
+		if id.leaf == nil {
+			return nil, err
+		}
+		n.log.Error("the admin token cannot be activated; this node goes on without signing", "error", err)
+	}
+	if err := id.renewLeaf(n.cfg.Now()); err != nil && id.leaf == nil {
+		return nil, err
+	}
+	if err := id.writeOwners(); err != nil {
+		return nil, err
+	}
+	return id, nil
+}
+
+// createParts creates the parts of a connected member. Each step uses the parts of those before it.
+func (m *Member) createParts() error {
+	if err := m.createAuditParts(); err != nil {
+		return err
+	}
+	m.createKeyParts()
+	m.createPeopleParts()
+	m.createRecoveryParts()
+
+	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
+	m.events = m.newWatcher()
+	m.Forward = forward.New(m.host, forwardDeps(m))
+	return nil
+}
+
+// createAuditParts creates the parts that sign, archive and send the audit log.
+func (m *Member) createAuditParts() (err error) {
+	n := m.node
+	id := m.Identity
+	if m.Syslog, err = audit.NewSyslog(m.host, n.syslogConfig()); err != nil {
 		return fmt.Errorf("the queue for syslog: %w", err)
 	}
 	m.Trail = audit.NewTrail(m.host, id, m.Syslog)
 	m.Archive = audit.NewArchive(m.host, id, m.Peers, filepath.Join(n.cfg.Dir, "audit"), n.currentConfig().Audit)
+	return nil
+}
+
+// createKeyParts creates the parts that open slots, and list, use and copy their keys.
+func (m *Member) createKeyParts() {
+	n := m.node
+	id := m.Identity
 	m.Slots = slots.New(m.host, slotsDeps(m))
 	m.Modules = modules.New(m.host, modulesDeps(m))
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
 	m.Keys.Carried = m.Slots.CarriedPurpose
+
 	current := n.currentConfig()
 	m.Readers = cardworker.New(m.cardConfig(current))
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
@@ -159,11 +223,18 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		m.Domains.Saw(slot, o)
 		m.objects.Observe(slot, o)
 	}
+
 	m.Sync = keysync.New(m.host, syncDeps(m))
 	m.Escrow = escrow.New(m.host, escrow.Around{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id, Life: m.Settings.PackageLife,
 		Admin: id.adminToken})
 	m.Issuing.Escrow = m.Escrow
 	m.Exports = export.New(m.host, openSlots{m})
+}
+
+// createPeopleParts creates the parts for accounts, custodians and approvals.
+func (m *Member) createPeopleParts() {
+	n := m.node
+	id := m.Identity
 	m.Accounts = people.New(m.host, people.Around{Sessions: n.keeper, Others: m.Peers, WeakHashes: n.cfg.WeakHashes,
 		CheckCode: func(typed string) error { return n.codes.check(store.Single, typed) },
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
@@ -172,6 +243,12 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe, Recheck: m.Peers.Recheck})
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
+}
+
+// createRecoveryParts creates the parts for the loss of a majority, for backups and restores, and for key domains.
+func (m *Member) createRecoveryParts() {
+	n := m.node
+	id := m.Identity
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
 	m.Backups = backups.New(m.host, backupsDeps(m))
@@ -181,27 +258,6 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Restores = restore.New(m.host, restoreDeps(m))
 	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys,
 		MakeLock: m.Backups.MakeLock})
-	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
-	m.events = m.newWatcher()
-	m.Forward = forward.New(m.host, forwardDeps(m))
-	m.serveClients()
-	if rec.Complete {
-		if err := id.complete(); err != nil { // not rec, which is from before the TLS certificate was made
-			m.link.Close()
-			return err
-		}
-	}
-	n.recordName(rec)
-	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
-		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Peers: m.Forward})
-	m.ready.Store(true)
-	m.run()
-	n.mu.Lock()
-	n.member = m
-	n.mu.Unlock()
-	n.applyConfig() // of a reload since the parts were created
-	n.entrance.end()
-	return nil
 }
 
 // newHost is what the parts of this node get of it.
