@@ -36,7 +36,11 @@ func init() {
 				for key in ksk-2026 zsk-2026 zsk-2027; do keyferry keys create Zones $key --no-certificate; done
 				keyferry wait Zones ksk-2026 zsk-2026 zsk-2027 --nodes 3`)
 		}},
-		{Block: "sync waiting", Until: "ksk-2026", Before: func(w *World) { deleteAsProgram(w.On("node2"), "Zones", "ksk-2026") }},
+		{Block: "sync waiting", Until: "to be deleted", Before: func(w *World) {
+			// A node can prove a deletion only once it has marked its token, with a random end in the label of its own key.
+			w.On("node2").Await(pkcs11Tool("Zones", "--list-objects"), `(?m)label: +keyferry\S* [0-9a-f]{16}$`)
+			deleteAsProgram(w.On("node2"), "Zones", "ksk-2026")
+		}},
 		{Block: "restore Zones", After: func(w *World) { w.On("node1").Must("keyferry wait Zones ksk-2026 --nodes 3") }},
 		{Block: "--show vanished", Until: "(?s)test-202.*test-202", Before: func(w *World) {
 			w.On("node1").Type(`keyferry slots create Lab --node node1 --mode manual

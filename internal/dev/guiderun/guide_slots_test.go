@@ -13,7 +13,11 @@ func createToken(m *Machine, label string) string {
 
 // asProgram runs pkcs11-tool on a token that has the common code.
 func asProgram(m *Machine, token, arguments string) {
-	m.Must(useSoftHSM + "pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so --token-label " + token + " --login --pin " + quote(slotCode) + " " + arguments)
+	m.Must(pkcs11Tool(token, arguments))
+}
+
+func pkcs11Tool(token, arguments string) string {
+	return useSoftHSM + "pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so --token-label " + token + " --login --pin " + quote(slotCode) + " " + arguments
 }
 
 func init() {
