@@ -29,12 +29,13 @@ func hsmProbe(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "probe LIBRARY",
 		Short: "Check what Keyferry can do with a PKCS#11 module",
-		Long: `Check what Keyferry can do with a PKCS#11 module: what works, what has to be switched on, and what that costs. LIBRARY is its
-path. It gets the environment of this command, such as ChrystokiConfigurationPath.
+		Long: `Check what Keyferry can do with a PKCS#11 module: what works, what has to be switched on, and what that costs. LIBRARY is the
+module's path. The module gets the environment of this command, such as ChrystokiConfigurationPath.
 
-No daemon is needed, and nothing is changed: no token is activated or created.
+No daemon is needed. Without --try, the command logs in to no token and changes nothing.
 
---try TOKEN does the work of a node on that token. It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
+--try TOKEN logs in to that token and tests the work of a node there.
+It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
 them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails.
 The test removes its objects, also after Ctrl-C, and changes no others. A SmartCard-HSM is tested under its DKEK. On devices whose keys
 Keyferry cannot copy, such as a TPM, it creates none.

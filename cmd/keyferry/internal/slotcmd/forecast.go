@@ -20,11 +20,19 @@ func ForecastCommand(a *base.App) *cobra.Command {
 them, and which applications would stop. Any node can show it for all others, from what they
 last reported.
 
-With --check, verify that nobody is needed to restart the daemon of this node with this program.
-That includes trying the stored authentication codes. The package does this before it restarts a node.
+--check tells whether the daemon of this node can be restarted unattended with this version of the program.
+It restarts nothing. The installation package runs this check after an upgrade. Somebody should attend if:
+
+  - a slot would stay closed, or the node key is not kept in a file
+  - an application uses slots of this node
+  - the cluster has no majority, or would have none without this node
+  - a job is running, keys are being copied, or there is an urgent problem
+  - this program may be older than the daemon, or the configuration file has changes that are not in effect
+
+If the check finds no such reason, it also tries the stored authentication codes on their tokens.
 
 Exit status with --check:
-  0  nobody is needed
+  0  the check found no reason to attend
   3  somebody should attend; the output says why
   1  the daemon could not be asked`,
 		Args: cobra.NoArgs,
@@ -58,7 +66,7 @@ Exit status with --check:
 		return show(c, args)
 	}
 	c.Flags().StringVar(&q.Node, "node", "", "only this `node`")
-	c.Flags().BoolVar(&check, "check", false, "verify that a restart of this node needs nobody")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if somebody should attend a restart of this node")
 	c.Flags().StringVar(&configPath, "config", config.DefaultPath, "with --check: `file` with the configuration")
 	c.MarkFlagsMutuallyExclusive("node", "check")
 	return c
