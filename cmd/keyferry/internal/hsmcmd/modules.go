@@ -101,7 +101,7 @@ func moduleAdd(a *base.App) *cobra.Command {
 has installed it, or named it in the configuration file as [[library]].
 
 The library is tried first. If it does not work, nothing is registered. Some libraries need settings,
-such as an address: give them with --set. The command asks for credentials.`,
+such as an address: give them with --set. If the library needs credentials, the command asks for them.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Library = args[0]

@@ -21,8 +21,8 @@ func keysAccept(a *base.App) *cobra.Command {
 		Short: "Accept that a key stays in its HSM, and that no backup restores it",
 		Long: `Accept that a key stays where it is, because Keyferry cannot copy it. No new backup can contain such
 a key: unless an earlier one does, no backup restores it. The key is no longer reported as missing
-on nodes or in backups; your name and the reason are recorded. --withdraw has it reported again. So
-does a change: the key can be copied, appears on another token, or is gone. If its backup becomes
+on nodes or in backups; your name and the reason are recorded. The key is reported again after
+--withdraw, or once it can be copied, appears on another token, or is gone. If its backup becomes
 outdated or is lost, that is reported until you accept the key again.
 
 SLOT can be omitted if only one slot has a key with that name. "keyferry keys list --show stuck"

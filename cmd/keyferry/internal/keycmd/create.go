@@ -35,7 +35,7 @@ With --non-extractable, Keyferry can neither copy the key nor back it up. The HS
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
 create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
 from the terminal or from standard input, and is not stored. If the PIV slot is not free, a script
-is refused, and repeats the command with --accept-loss and the ID from the refusal.`,
+is refused, and must repeat the command with --accept-loss and the ID from the refusal.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Slot = args[0]

@@ -22,7 +22,7 @@ that by repeating its label, or its ID if it has no label, with --confirm.
 
 Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry keys
 restore"). Nodes that see the same token lose it, too. For the last copy in the cluster, a script
-is refused, and repeats the command with --accept-loss and the ID from the refusal.
+is refused, and must repeat the command with --accept-loss and the ID from the refusal.
 Copies on offline nodes and failed tokens do not count, nor do those that are being removed.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {

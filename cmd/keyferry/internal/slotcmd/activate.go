@@ -20,7 +20,8 @@ func slotActivate(a *base.App) *cobra.Command {
 		Use:   "activate SLOT",
 		Short: "Activate a manual slot with its authentication code",
 		Long: `Activate a manual slot with its authentication code, on this node or with --node on others. The code
-is sent to them encrypted, and tried on one closed token after the other, until one refuses it.
+is sent to those nodes encrypted, and tried on one closed token after the other. If a token refuses the code,
+the remaining tokens are not tried, unless you add --try-all.
 The command fails if one of the nodes is offline.
 
 Slots that custodians share are activated with "keyferry slots contribute".`,

@@ -19,16 +19,19 @@ func DomainsCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "domains",
 		Short: "Keep the keys of a slot in its HSMs, even from those who have its authentication code",
-		Long: `In a slot with a key domain, keys are still copied and backed up. Its authentication code can use the
-private keys, but cannot take them out of the HSMs. The recovery code or the smart cards open the domain.
-If they are lost, only a spare code does: create one with "keyferry domains spare SLOT".
+		Long: `In a slot with a key domain, keys are still copied and backed up. Anyone with the slot's authentication code
+can use its private keys, but cannot take them out of the HSMs. Secret keys, such as AES keys, can still be taken.
+
+Opening the domain needs the recovery code, and any smart cards that protect the backups. If those are lost,
+only a spare code opens it, so create one in advance with "keyferry domains spare SLOT".
 
 Create a new slot with "keyferry slots create SLOT --domain --node all", or on each node within 15 minutes.
-The other commands hold a ceremony on this node, whose slot must be active. They ask for the recovery
+Commands that change this node's token need the slot to be active here. They ask for the recovery
 code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
+A token that Keyferry created while its slot had no domain cannot join one, because nobody has its SO PIN.
 
-If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the key as trusted
-with the HSM's tool, and run "keyferry domains join SLOT", which verifies it.`,
+If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the domain key as trusted
+with the HSM's tool, and run "keyferry domains join SLOT", which verifies that you have marked the right key.`,
 	}
 
 	c.AddCommand(

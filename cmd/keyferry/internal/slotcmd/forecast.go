@@ -21,7 +21,8 @@ them, and which applications would stop. Any node can show it for all others, fr
 last reported.
 
 --check tells whether the daemon of this node can be restarted unattended with this version of the program.
-It restarts nothing. The installation package runs this check after an upgrade. Somebody should attend if:
+It restarts nothing. The installation package runs this check after an upgrade.
+Somebody should attend, for example, if:
 
   - a slot would stay closed, or the node key is not kept in a file
   - an application uses slots of this node

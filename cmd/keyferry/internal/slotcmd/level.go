@@ -19,8 +19,8 @@ func slotLevel(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "level SLOT [3|2|1|none]",
 		Short: "Show or set the security levels of a slot's tokens",
-		Long: `Show the security levels of a slot's tokens, or set one. Keys are copied only to tokens with the
-same level or a higher one, also from package files and backups.
+		Long: `Show the security levels of a slot's tokens, or set one. Keys from a token with level 2 or 3 are copied only to
+tokens with the same level or a higher one, also from package files and backups.
 
   3     HSM with FIPS 140-2 level 2, Common Criteria EAL4+, or higher, as for publicly trusted
         certificates

@@ -29,7 +29,7 @@ func slotMode(a *base.App) *cobra.Command {
   generated  the node creates the code and stores it encrypted. The slot becomes active automatically
              after a restart. Asks for the current code.
   manual     people have the code, and it is not stored. After a restart the slot stays closed
-             until it is entered. Asks for the new code.
+             until it is entered. Asks for a new code, unless the slot is in stored mode.
   stored     people have the code, and the node stores it encrypted, too. The slot becomes active
              automatically after a restart, and Keyferry never changes the code. Asks for the
              current code.
@@ -37,8 +37,8 @@ func slotMode(a *base.App) *cobra.Command {
 Open sessions of applications may break, and programs that use the current code can no longer
 log in, so plan their restart.
 
-If another program has changed the code of a generated slot, both modes ask for the current one.
-"generated" replaces it at once.
+If another program has changed the code of a generated slot, the command asks for the current code,
+whichever mode you choose. With "generated", the node then replaces that code at once.
 
 For a shared slot, the custodians are asked to agree. If another program has changed the code of
 its token, they can no longer activate it: --present-code asks for the current code instead, and no

@@ -17,11 +17,12 @@ func slotRemove(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove SLOT",
 		Short: "Remove a slot from this node; its token stays in the HSM",
-		Long: `Remove a slot from this node. Its token stays in the HSM with its keys. To get it back, create
-the slot again: if only the node knows the authentication code, it keeps it for that. The cluster remembers the
+		Long: `Remove a slot from this node. Its token stays in the HSM with its keys. To get the token back, create
+the slot again on this node, which keeps a generated authentication code for that purpose. A token in shared
+mode cannot be added again, because nobody has its code. The cluster remembers the
 protections of the token and the slot, until a security officer runs "keyferry slots forget".
 
-If that takes the last copy of a key or affects an application, a script is refused, and repeats the
+If the removal takes the last copy of a key or affects an application, a script is refused, and must repeat the
 command with --accept-loss and the ID from the refusal. Copies on offline nodes do not count.
 For several nodes, one ID covers all, and is checked before the first of them removes the slot.`,
 		Args: cobra.ExactArgs(1),
