@@ -77,7 +77,7 @@ func moduleBudget(a *base.App) *cobra.Command {
 CALLS is 1 to 1000, or "default": 5 for network HSMs, and no budget for other modules.
 
 With a small budget, keys that other programs create, rename or delete are noticed later. Requests of
-programs and people never wait for it. For a module in the configuration file, set call_budget there.`,
+programs and people are not limited by the budget. For a module in the configuration file, set call_budget there.`,
 		Args: cobra.ExactArgs(2),
 		RunE: base.Call(a, api.ChangeModule, budgetRequest, moduleRow),
 	}

@@ -35,10 +35,10 @@ module's path. The module gets the environment of this command, such as Chrystok
 No daemon is needed. Without --try, the command logs in to no token and changes nothing.
 
 --try TOKEN logs in to that token and tests the work of a node there.
-It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores
-them, signs with them, and creates a key domain. Each step gets a line, with the cause and a remedy if it fails.
+It creates an EC and an RSA key with certificates, copies, backs up, destroys and restores them, and signs with them.
+It also tests a key domain, which usually needs --so-pin. Each step gets a line, with the cause and a remedy if it fails.
 The test removes its objects, also after Ctrl-C, and changes no others. A SmartCard-HSM is tested under its DKEK. On devices whose keys
-Keyferry cannot copy, such as a TPM, it creates none.
+Keyferry cannot copy, such as a TPM, the test creates no keys.
 
 Keys are copied to and from the token that --with names, or else a temporary SoftHSM token, if SoftHSM is installed. The command asks for
 the authentication code (user PIN) of each token that you name, then for the SO PIN with --so-pin, and tries each once.

@@ -22,7 +22,7 @@ func slotActivate(a *base.App) *cobra.Command {
 		Long: `Activate a manual slot with its authentication code, on this node or with --node on others. The code
 is sent to those nodes encrypted, and tried on one closed token after the other. If a token refuses the code,
 the remaining tokens are not tried, unless you add --try-all.
-The command fails if one of the nodes is offline.
+If one of the nodes is offline, the command still activates the slot on the others, and then fails.
 
 Slots that custodians share are activated with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),

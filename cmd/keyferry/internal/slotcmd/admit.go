@@ -13,10 +13,11 @@ func slotAdmit(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "admit SLOT NODE",
 		Short: "Admit a node's token to a slot whose authentication code people have",
-		Long: `Admit a node's token to a slot. Anyone who has the authentication code of a token can use all its keys. So a
-new token in a slot whose code people have on other nodes gets and sends no keys until a
-security officer admits it. A token can also need admission if people have its own code, if it was in the HSM
-before it was added, or if the slot is limited to certain accounts: see docs/reference/slots.md.`,
+		Long: `Admit a node's token to a slot. Anyone who has the authentication code of a token can use all its keys. So some
+new tokens neither get nor send keys until a security officer admits them. That applies if people have
+the code of the new token or of another token of the slot, or if the new token was in the HSM before it
+was added. It can also apply if the slot is limited to certain accounts. A token that a security officer
+creates is usually admitted at once. See docs/reference/slots.md.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			seat, err := api.AdmitToken.Call(c.Context(), a.Client(), api.AdmitTokenRequest{SlotRef: base.SlotRef(args), Node: name})

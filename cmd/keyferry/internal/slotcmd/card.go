@@ -30,10 +30,10 @@ func CardCommand(a *base.App) *cobra.Command {
 		Use:   "card",
 		Short: "Use your smart card for slots or backups, at your own desk",
 		Long: `Use a smart card that activates slots or protects backups. This needs a card reader, and neither a daemon nor a network.
-The PIN goes to the card only. The last try of a PIN is never used.
+The PIN goes to the card only. If the card's library reports that one attempt is left, no PIN is tried.
 
-Each card with an EC key works that can derive keys through PKCS#11: PIV cards, SmartCard-HSM, and
-others. More in docs/guides/smart-cards.md.`,
+The card needs an EC key (P-256, P-384 or P-521) that supports ECDH through PKCS#11, as on PIV cards and
+SmartCard-HSM. More in docs/guides/smart-cards.md.`,
 		Args: cobra.NoArgs,
 	}
 	c.AddCommand(cardList(a), cardPrepare(a), cardAnswer(a), cardPIN(a))

@@ -19,7 +19,8 @@ func cardPIN(a *base.App) *cobra.Command {
 the new PIN. The card need not be registered. When it gets another holder, the old holder enters the
 current PIN, and the new one chooses another.
 
-For the token of a slot, use "keyferry slots change-code". Only a running node recognizes such a token.`,
+If the card is the token of a slot, use "keyferry slots change-code" instead. This command refuses such a
+card only on its node, while the daemon runs. Elsewhere it cannot tell that the card belongs to a slot.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return q.withCard(func(r *reader.Reader, c reader.Card) error {

@@ -27,11 +27,12 @@ func slotTry(a *base.App) *cobra.Command {
 	c := forGenerated(a, try, "check-code", "try", "accepted by the token", "Check that a token accepts the stored authentication code",
 		`Check that a token accepts the authentication code that this node stores. The node logs in once, as
 after a restart, so you find out before the next restart whether another program has changed the
-code. The node also does this automatically once a day.
+code. While the slot is active, the node also does this automatically once a day.
 
 A refused code is tried again only if you confirm it, because that can use up one of the token's
 attempts. Do so if the token was locked, as a TPM can be after power cuts. If the code was changed,
-give the node the current one with "slots mode SLOT generated"; the node then replaces it.`)
+give the node the current one with "keyferry slots mode SLOT generated"; the node then replaces it.
+For a slot in stored mode, use "keyferry slots mode SLOT stored", which keeps the code.`)
 	c.Flags().BoolVar(&again, "again", false, "try a refused code once more without asking")
 	return c
 }

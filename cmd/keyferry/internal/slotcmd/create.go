@@ -84,8 +84,9 @@ it, and asks for an authentication code only once. --all creates the slots that 
 --for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
 ` + presetHelp() + `root-ca is a root CA that is kept closed, also called offline-root. A root that is never on a network
 needs a machine of its own: see "keyferry init --offline".
-The command leaves out what is not possible, and says so. A key domain is final, and a new token
-without one cannot get one later.
+If a setting of --for is not possible, such as a key domain without a recovery code, the command says
+so, and creates the slot without it. A key domain is final, and a token that Keyferry creates without
+one cannot get one later.
 
 --mode says who has the token's authentication code (user PIN):
   generated  the node creates the code and stores it encrypted. The slot becomes active automatically
@@ -94,11 +95,13 @@ without one cannot get one later.
              until it is entered.
   stored     with --serial: the token keeps the code that people know, and the node stores it
              encrypted. The slot becomes active automatically after a restart.
-The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
+The default is generated, or manual if people have the code on another node. If custodians share it
+there, give --mode manual, and then set the custodians again. By default, an existing token keeps
 its code (manual). After a restore, the token gets the mode and module of the lost one.
 
 A token that was removed from a slot comes back with its mode and security level, and with the allowed
-purposes, accounts and synchronization of that slot. If only this node knows its code, the label is enough.
+purposes, accounts and synchronization of that slot. If the token was in generated mode, the node still
+has its code: create the slot under its earlier name, without --serial.
 
 --sync says how keys of a new slot get to the other nodes:
   automatic  automatically (default)

@@ -46,7 +46,8 @@ func custodianCardAdd(a *base.App) *cobra.Command {
 		Use:   "add ACCOUNT",
 		Short: "Register a smart card for an account (also asks for its password)",
 		Long: `Register a smart card for an account. In slots whose custodians are set from now on, the account
-gives its share with the card instead of a passphrase. If it has a passphrase, enter that, too.
+gives its share with the card instead of a passphrase. The command asks for the account's password,
+and for a first card also for the custodian passphrase, if the account has one.
 
 If the account has a card already, the new one is a spare. One of the registered cards then has to
 answer a second request, which copies its shares to the spare.`,

@@ -47,10 +47,11 @@ func slotCustody(a *base.App) *cobra.Command {
 		Aliases: []string{"custody"},
 		Short:   "Show or set the custodians of a slot",
 		Long: `Show the custodians of a slot or, with --holders, set them: any --threshold of them together can
-activate the slot, and fewer can do nothing. The slot gets a new authentication code, which is split among them.
-Each token takes it as soon as enough custodians have taken part, with "keyferry
-slots contribute" or under "Slots" in WebConf. For a slot in manual mode, first enter the
-current code on each node: "keyferry slots prepare SLOT".
+activate the slot, and fewer cannot. The slot gets a new authentication code, which is split among them.
+Each token takes the new code as soon as enough custodians have taken part, with "keyferry
+slots contribute" or under "Slots" in WebConf. If the slot has custodians already, enough of those must
+take part, too. For a slot in manual or stored mode, enter the current code after this command, and
+before the custodians take part: "keyferry slots prepare SLOT --node all".
 
 Name more holders than --threshold: if all are needed, one lost passphrase or card closes the slot for good.
 

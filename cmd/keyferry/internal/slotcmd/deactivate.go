@@ -14,13 +14,14 @@ func slotDeactivate(a *base.App) *cobra.Command {
 		Use:     "deactivate SLOT",
 		Aliases: []string{"close"},
 		Short:   "Close a manual slot until its authentication code is entered again",
-		Long: `Close a manual slot on this node until its authentication code is entered again.
+		Long: `Close a manual or shared slot on this node until people activate it again. An application on this node
+that has logged in to the token keeps its own sessions, so stop it if it must no longer use the keys.
 
 The keys of a closed slot cannot be backed up. If some have no current backup, the command offers
 one at a terminal. Without a terminal it closes the slot and names those keys.
 
---backup backs them up first. If that fails, the slot stays active and the command fails.
---backup=false closes the slot without asking.`,
+--backup first backs up the keys that have no current backup. If that fails, the slot stays active and the
+command fails. --backup=false closes the slot without asking.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.DeactivateSlotRequest{SlotRef: base.SlotRef(args), Backup: backup}

@@ -25,7 +25,8 @@ can use its private keys, but cannot take them out of the HSMs. Secret keys, suc
 Opening the domain needs the recovery code, and any smart cards that protect the backups. If those are lost,
 only a spare code opens it, so create one in advance with "keyferry domains spare SLOT".
 
-Create a new slot with "keyferry slots create SLOT --domain --node all", or on each node within 15 minutes.
+Create a new slot with "keyferry slots create SLOT --domain --node all". A token that is added more than
+15 minutes later, or after a spare code was created, must join with "keyferry domains join SLOT".
 Commands that change this node's token need the slot to be active here. They ask for the recovery
 code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
 A token that Keyferry created while its slot had no domain cannot join one, because nobody has its SO PIN.

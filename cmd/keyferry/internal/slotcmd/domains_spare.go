@@ -16,9 +16,12 @@ func spareCommand(a *base.App) *cobra.Command {
 	c.Long = `Create a second way into a key domain. After the recovery code or a smart card is lost, the spare code
 relocks the domain: "keyferry domains relock SLOT --spare".
 
-It is shown once: write it on paper, type it back, and then enter the recovery code. It replaces any
-earlier spare code. With a copy of the cluster's data it opens the domain without smart cards, so keep it
-in another safe.`
+The spare code is shown once: write it on paper, type it back, and then enter the recovery code. Smart cards
+that protect the backups are needed, too. The new code replaces any earlier spare code, but the earlier one
+still works with old copies of the cluster's data.
+
+With a copy of the cluster's data, the spare code opens the domain without smart cards, so keep it in
+another safe than the recovery code. It opens no backup.`
 	return c
 }
 

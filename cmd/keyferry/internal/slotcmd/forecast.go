@@ -21,7 +21,7 @@ them, and which applications would stop. Any node can show it for all others, fr
 last reported.
 
 --check tells whether the daemon of this node can be restarted unattended with this version of the program.
-It restarts nothing. The installation package runs this check after an upgrade.
+It restarts nothing. After an upgrade, the installation package restarts the daemon only if this check passes.
 Somebody should attend, for example, if:
 
   - a slot would stay closed, or the node key is not kept in a file

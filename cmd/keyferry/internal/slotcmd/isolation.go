@@ -16,7 +16,7 @@ func slotIsolation(a *base.App) *cobra.Command {
 		Use:   "isolation SLOT [--on | --off]",
 		Short: "Show whether a slot is hidden from other teams, isolate it, or end that",
 		Long: `Only security officers, auditors and accounts whose role names the slot see an isolated slot and
-what belongs to it. A role for all slots does not include it.
+what belongs to it. Any other role for all slots does not include an isolated slot.
 
 Without a flag, this shows whom isolation admits and excludes, and changes nothing.`,
 		Args: cobra.ExactArgs(1),

@@ -32,17 +32,17 @@ func slotMode(a *base.App) *cobra.Command {
              until it is entered. Asks for a new code, unless the slot is in stored mode.
   stored     people have the code, and the node stores it encrypted, too. The slot becomes active
              automatically after a restart, and Keyferry never changes the code. Asks for the
-             current code.
+             current code. A generated or shared slot must change to manual mode first.
 
-Open sessions of applications may break, and programs that use the current code can no longer
-log in, so plan their restart.
+A change between manual and stored mode keeps the code. Every other change replaces it: programs that use
+the old code can no longer log in, and open sessions of applications may break, so plan their restart.
 
-If another program has changed the code of a generated slot, the command asks for the current code,
-whichever mode you choose. With "generated", the node then replaces that code at once.
+If the token of a generated slot refuses the stored code, because another program has changed it, both
+"generated" and "manual" ask for the token's current code, and then replace it.
 
-For a shared slot, the custodians are asked to agree. If another program has changed the code of
-its token, they can no longer activate it: --present-code asks for the current code instead, and no
-custodian is needed.`,
+A shared slot changes its mode only once enough custodians have agreed. If another program has changed the
+code of its token, the custodians can no longer activate the slot. Then add --present-code, which asks for
+the token's current code, and needs no custodian.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			mode := modeValue(args[1])

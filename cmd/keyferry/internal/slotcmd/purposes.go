@@ -21,12 +21,14 @@ func slotUses(a *base.App) *cobra.Command {
 
   new-ca, new-ocsp, new-other  keys for CAs, OCSP responders and other purposes can be created
   ca, ocsp, other              such keys can be imported from files and backups of other clusters
-  escrow                       keys that open those in escrow
+  escrow                       master escrow keys, which recover the keys in escrow
 
-If either is allowed, keys of that kind can be certified, sign, be sent and be restored. Programs that
-use the token through PKCS#11 are not restricted.
+If either new-ca or ca is allowed, CA keys can be certified, sign, be sent and be restored. The same holds
+for the other two pairs. The purposes restrict neither automatic copying, nor programs that use the token
+directly through the HSM's module.
 
---accounts names the accounts that may work with the keys. They also need the role crypto officer.`,
+--accounts names the accounts that may work with the keys. They also need the role crypto officer. Root
+on a node's command line can work with the keys, whichever accounts you name.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q := api.SetSlotUsesRequest{

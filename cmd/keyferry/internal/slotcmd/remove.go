@@ -19,8 +19,9 @@ func slotRemove(a *base.App) *cobra.Command {
 		Short: "Remove a slot from this node; its token stays in the HSM",
 		Long: `Remove a slot from this node. Its token stays in the HSM with its keys. To get the token back, create
 the slot again on this node, which keeps a generated authentication code for that purpose. A token in shared
-mode cannot be added again, because nobody has its code. The cluster remembers the
-protections of the token and the slot, until a security officer runs "keyferry slots forget".
+mode cannot be added again, because nobody has its code: to keep using its keys, change its mode first.
+The cluster remembers the protections of the token and the slot, such as the security level and the
+allowed purposes, until a security officer runs "keyferry slots forget".
 
 If the removal takes the last copy of a key or affects an application, a script is refused, and must repeat the
 command with --accept-loss and the ID from the refusal. Copies on offline nodes do not count.

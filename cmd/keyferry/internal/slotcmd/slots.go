@@ -22,7 +22,8 @@ func SlotsCommand(a *base.App) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  listSlots(a),
 	}
-	c.AddCommand(slotShow(a), slotCreate(a), slotForget(a), slotAdmit(a), slotLevel(a), slotUses(a), slotIsolation(a), slotWrappingKey(a), slotSync(a),
+	c.AddCommand(slotList(a),
+		slotShow(a), slotCreate(a), slotForget(a), slotAdmit(a), slotLevel(a), slotUses(a), slotIsolation(a), slotWrappingKey(a), slotSync(a),
 		slotActivate(a), slotContribute(a), slotCustody(a), CodesCommand(a), slotRotate(a), slotTry(a), slotRestoreCode(a), slotRotation(a), slotRemove(a))
 	for _, verb := range []*cobra.Command{slotDeactivate(a), slotChangeCode(a), slotMode(a), slotPrepare(a), slotTest(a)} {
 		c.AddCommand(onTokens(a, verb))
@@ -31,6 +32,20 @@ func SlotsCommand(a *base.App) *cobra.Command {
 		mindOtherNodes(a, verb)
 	}
 	return c
+}
+
+func slotList(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List slots",
+		Long: `List the slots of the cluster, with the mode and state of their token on each node.
+
+If a node does not answer, the table shows "node offline" as the state of its tokens. In JSON, these
+tokens have the state that their node reported last, which may no longer hold. The field
+offline_nodes names such nodes.`,
+		Args: cobra.NoArgs,
+		RunE: listSlots(a),
+	}
 }
 
 func listSlots(a *base.App) base.RunFunc {

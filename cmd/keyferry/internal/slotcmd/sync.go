@@ -37,6 +37,10 @@ why.
 --most limits how many keys are copied automatically to a node at once, so that a faulty program
 cannot fill every HSM.
 
+--ready says on how many nodes a key must be before "keyferry wait" ends, and before a PKCS#11 client's
+call to create the key returns. With 0, "keyferry wait" waits for all participating nodes, and
+a client waits for two.
+
 --data on also copies public data objects that programs store with keys, if keys are copied
 automatically. Private ones are never copied.
 
@@ -46,18 +50,20 @@ They can be trust anchors: check them first with "keyferry keys list --certifica
 --deletions is for programs that delete old keys themselves, as in key rollovers. A key that a
 program deletes on one node is deleted on the others after this time, unless somebody keeps it
 ("keyferry keys restore"). With "stay" the others keep it. Setting a time needs the same approvals
-as destroying and removing keys.
+as destroying and removing keys, and the mode automatic or approval.
 
 --non-extractable orders each key to become non-extractable as soon as all participating nodes
-have it. That cannot be undone: Keyferry can never copy the key again, not even to a new node or a
-backup. --non-extractable=false withdraws those of its orders that no node has carried out.
+have it, on at least two tokens. In the modes files and device, the orders keep waiting. Once a key is
+non-extractable, Keyferry can never copy it again, not even to a new node or a backup.
+--non-extractable=false withdraws the orders of this setting that no node has carried out.
 
 With --backup-first, a key also waits for a backup on another machine. That backup is its last: it
 lacks later certificates and names, and opens only with the recovery code and smart cards of that
-time. Without the flag, --non-extractable asks at a terminal; otherwise it does not wait, and new
-keys will usually be in no backup.
+time. Without --backup-first, the command asks at a terminal whether keys should wait for a backup. If
+they do not wait, new keys will usually be in no backup.
 
---keep-extractable withdraws the order for one key, also if a client or a restore has given it.
+--keep-extractable withdraws the order for one key, also if a client or a restore has given it. If the
+slot has --non-extractable, switch that off first.
 "keyferry keys show" says who has given an order, and what it waits for.`
 
 func slotSync(a *base.App) *cobra.Command {

@@ -17,8 +17,8 @@ func slotWrappingKey(a *base.App) *cobra.Command {
 		Use:   "wrapping-key SLOT [--name NAME --holders TEXT | --none]",
 		Short: "Show or choose the key under which small HSMs copy and back up keys",
 		Long: `A YubiHSM 2 with a limited login, a SmartCard-HSM and a Nitrokey HSM 2 export keys only under a
-wrapping key that you have loaded into each device. A restore then needs such a device, as well as
-the recovery code.
+wrapping key that you have loaded into each device. A restore then needs a device of the same kind
+with that wrapping key, as well as the recovery code.
 
 Without a flag, this shows the wrapping keys on this node's token, and which tokens have the chosen one.`,
 		Args: cobra.ExactArgs(1),
