@@ -19,8 +19,11 @@ func keysCertify(a *base.App) *cobra.Command {
 on this node. --dry-run shows it without signing. To have another CA sign it, create a certificate
 request with "keyferry keys request".
 
-To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
-empty value, such as --unit "", removes a field.
+Without --days, a CA's certificate is valid for 20 years, one for TLS for 397 days, one for an OCSP responder
+for a year, and one for code signing for 3 years. It never ends after the certificate of its issuer.
+
+To renew a certificate, use --replace. The subject, the issuer, the extensions and the number of days
+stay unless you change them. An empty value, such as --unit "", removes a field.
 
 Java and EJBCA find only keys that have a certificate. --placeholder creates one for just that: it is no
 CA, and does not expire. A real certificate replaces it without --replace.`,

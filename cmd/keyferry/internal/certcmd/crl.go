@@ -28,9 +28,11 @@ func crlEnable(a *base.App) *cobra.Command {
 		Use:   "enable SLOT KEY",
 		Short: "Switch on the CRLs of a CA key, or change their settings",
 		Long: `Let Keyferry sign the CRLs of a CA key. Do not switch this on while a CA program signs CRLs with
-the same key. Settings that you leave out stay as they are; --public=false ends one.
+the same key. Settings that you leave out stay as they are. To switch one off, use --public=false or
+--automatic=false.
 
-The default of 365 days suits a root. For a CA below a root, use --days 7 --automatic.`,
+The default of 365 days suits a root. For a CA below a root, use --days 7 --automatic. Even with --automatic,
+you must sign or import the first CRL yourself, and later ones are signed only while the slot is active on a node.`,
 		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 7 --automatic",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -101,8 +103,9 @@ func crlDownload(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "download SLOT KEY --file FILE",
 		Short: "Save the current CRL",
-		Long:  "Save the current CRL of a CA key. Publish it in DER at the address in its certificates; OpenSSL and nginx read PEM.",
-		Args:  cobra.ExactArgs(2),
+		Long: `Save the current CRL of a CA key. Publish it in DER at the CRL address in the certificates that the CA
+has issued. OpenSSL and nginx read PEM.`,
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if file == "" && !asPEM {
 				return errors.New("name a file with --file, or print the CRL as text with --pem")

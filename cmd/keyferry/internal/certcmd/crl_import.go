@@ -16,8 +16,8 @@ func crlImport(a *base.App) *cobra.Command {
 		Use:   "import SLOT KEY FILE",
 		Short: "Continue the CRLs that the key has signed earlier",
 		Long: `Import the last CRLs that a CA key has signed, in another program or before a restore. FILE may have several,
-such as a full CRL and its delta CRL. Later CRLs have their entries, and higher numbers. This cannot be undone.
-Use - to read standard input.`,
+such as a full CRL and its delta CRL. The CRLs that Keyferry signs afterwards include the imported
+revocations, and have higher numbers. This cannot be undone. Use - to read standard input.`,
 		Example: "  keyferry keys crl import RootCA root-2026 root.crl --dry-run",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {

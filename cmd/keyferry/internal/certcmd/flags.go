@@ -49,12 +49,13 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f := c.Flags()
 	f.StringVar(use, "purpose", "", "its `purpose`: ca, tls, ocsp or code-signing")
 	base.SetChoices(c, "purpose", "ca", "tls", "ocsp", "code-signing")
-	f.StringSliceVar(hosts, "host", nil, "host `name` or IP address of a server; may be repeated")
+	f.StringSliceVar(hosts, "host", nil, "alternative `name`: a host name, an IP address, a mail address or URI:...; may be repeated")
 	f.Var(pathLength{&t.PathLength}, "path-length", "`number` of CA levels that may follow below a CA, or \"none\" for no limit")
 	f.StringSliceVar(&t.Permitted, "permit", nil, "`name` that a CA may certify: example.com, 10.0.0.0/8, email:example.com; may be repeated")
 	f.StringSliceVar(&t.Excluded, "exclude", nil, "`name` that a CA may not certify; may be repeated")
 	f.StringSliceVar(&t.Policies, "policy", nil, "`OID` of a certificate policy; may be repeated")
-	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's CRL; may be repeated (default: those that it has used last)")
+	f.StringArrayVar(&t.CRLs, "crl-url", nil,
+		"`URL` of the issuer's CRL; may be repeated (default when signing: as in the last certificate with one that the CA has signed)")
 	f.StringArrayVar(&t.IssuerURLs, "issuer-url", nil, "`URL` of the issuer's certificate; may be repeated")
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
 }

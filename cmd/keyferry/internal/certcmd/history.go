@@ -37,7 +37,7 @@ func keysCertificateHistory(a *base.App) *cobra.Command {
 		Use:   "certificate-history SLOT KEY",
 		Short: "List or save earlier and issued certificates",
 		Long: "List the pending request of a key, its earlier certificates, and the last ones that it has signed.\n" +
-			`"keyferry keys crl show" lists all that it has signed.`,
+			`"keyferry keys crl show" lists all certificates that Keyferry has recorded as signed by the key.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if file != "" && save == "" {

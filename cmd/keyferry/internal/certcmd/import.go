@@ -14,8 +14,11 @@ func keysImportCertificate(a *base.App) *cobra.Command {
 		Use:   "import-certificate SLOT KEY FILE",
 		Short: "Import the certificate that a CA has signed",
 		Long: `Import the certificate that a CA has signed for a key, alone or with its chain, in PEM, DER or PKCS #7.
-A missing or renewed issuer can be imported alone. Use - to read standard input. If the certificate
-changes what the key is for, or breaks what it has issued, the command asks first. Scripts need --confirm.`,
+A missing or renewed issuer can be imported alone. Use - to read standard input.
+
+The command asks first if the import can break programs, for example if the certificate changes the key's
+purpose or is older than the current one, or if certificates that the key has issued may not verify under it.
+In these cases, a script needs --confirm.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if q.File, err = readCertificateFile(args[2]); err != nil {

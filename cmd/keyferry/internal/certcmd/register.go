@@ -28,8 +28,9 @@ requests. Those in force come first, by expiry. Notes say what the list may lack
 
 --check finds certificates that expire soon, have expired in the last 30 days, or whose expiry is not
 known. Without --days, soon is 30 days, or 180 for a CA, but at most a third of its validity. Revoked
-and replaced certificates do not count. One that was signed for a request counts until it expires,
-even if it was renewed: revoke it as superseded once the new one is installed.`,
+and replaced certificates do not count. But if a certificate was signed for a request, Keyferry cannot
+see whether its renewal is in use. So the old certificate counts until it expires: revoke it as superseded
+once the new one is installed.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return listCertificates(a, c, q) },
 	}

@@ -18,8 +18,9 @@ func keysSignRequest(a *base.App) *cobra.Command {
 		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
 certificate and its chain are written to standard output. Use - to read standard input.
 
-The subject and the key identifier are those of the request. Without --purpose and --host, the request also
-decides these. If it then asks for a CA certificate, the command asks first at a terminal, and warns a script.`,
+The subject and the key identifier are those of the request. So are the purpose and the alternative names,
+unless you give --purpose and --host. Without --purpose, a request can ask for a CA certificate. At a terminal,
+the command then asks first. In a script, it only warns, and signs the CA certificate, so always give --purpose there.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if s.Request, err = readCertificateFile(args[2]); err != nil {

@@ -29,11 +29,14 @@ rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and 
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
 hmac-384 or hmac-512. A key of the type aes-256-wrap only wraps the data keys of PKCS#11 clients.
 
-If the HSM's self-test shows that such a key will not leave it, the command warns first, and asks at a terminal.
+If the node's self-test has found that the HSM cannot export keys of the chosen type, the command warns
+first, and asks at a terminal. In a script it creates the key, although copies and backups will probably fail.
 
 With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
-create only such keys. On a YubiKey, give --piv-slot instead of a label. Its management key is read
+create only such keys, so a script must give --non-extractable there.
+
+On a YubiKey, give --piv-slot instead of a label. The YubiKey's management key is read
 from the terminal or from standard input, and is not stored. If the PIV slot is not free, a script
 is refused, and must repeat the command with --accept-loss and the ID from the refusal.`,
 		Args: cobra.ExactArgs(1),
@@ -59,9 +62,9 @@ is refused, and must repeat the command with --accept-loss and the ID from the r
 	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default the first that the slot allows")
 	c.Flags().StringVar(&n.Type, "type", issuing.DefaultType, "`type` of the key")
 	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label of a key pair")
-	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
+	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "let an RSA key also decrypt, or an EC key also agree on secrets (ECDH)")
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
-	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow, or create none")
+	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow; if that fails, no key is created")
 	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "create a key that Keyferry can neither copy nor back up")
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
 	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")

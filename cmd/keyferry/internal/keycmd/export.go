@@ -26,8 +26,8 @@ func keysOpenExport(a *base.App) *cobra.Command {
 		Use:   "open-export SLOT KEY... --recipient NAME --public-key FILE",
 		Short: "Allow keys to be exported to one other system, for a limited time",
 		Long: `Allow the crypto officers of a slot to export RSA, EC or AES keys, wrapped for the RSA public key of one
-other system. A security officer does this. It needs the approvals of each policy on access to
-keys, and the period begins with the last one.
+other system. A security officer does this. Opening an export needs the approvals of each policy on access
+to keys. The time of --for begins with the last approval.
 
 The public key can be PEM, DER, base64, a certificate, a JWK, or the JSON of AWS KMS, Google Cloud KMS,
 Azure Key Vault or OpenBao.`,
@@ -53,7 +53,7 @@ Azure Key Vault or OpenBao.`,
 		},
 	}
 
-	c.Flags().StringVar(&q.Recipient, "recipient", "", "a `name` for the other system, which the keys list for good")
+	c.Flags().StringVar(&q.Recipient, "recipient", "", "a `name` for the other system, which stays in the record of each exported key")
 	c.Flags().StringVar(&file, "public-key", "", "`file` with the RSA public key of the other system")
 	c.Flags().DurationVar(&period, "for", 24*time.Hour, "how much `time` the export is open, up to 168h")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`text` for the approvers and the audit log")

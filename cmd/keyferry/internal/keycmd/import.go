@@ -43,8 +43,9 @@ func keysImport(a *base.App) *cobra.Command {
 OpenSSH or JWK.
 Create a new key instead if you can: nobody knows who has copies of the file.
 
-This command encrypts the key for the HSM, so the daemon never has it in plaintext. Delete the file and
-its backups afterwards. If the file needs a password, it is read from the terminal or from standard input.
+This command encrypts the key for the HSM, so the daemon never has it in plaintext. Once other nodes or
+a backup have the key, delete the file and its copies. If the file needs a password, that is read from the
+terminal or from standard input.
 
 With --public-key or --check-value, the file is an RSA, EC or AES key that another system has wrapped for
 the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal or .byok.`,
@@ -90,7 +91,7 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
 	c.Flags().StringVar(&n.Kind, "purpose", "", "its `purpose`: ca, ocsp or other; by default as its certificate says")
 	c.Flags().StringVar(&n.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; by default made from the label")
-	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "also use it for decryption")
+	c.Flags().BoolVar(&n.Decrypt, "decrypt", false, "let an RSA key also decrypt, or an EC key also agree on secrets (ECDH)")
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
 	base.ConfirmFlag(c, &consent)
 	return base.AddIfNotExistsFlag(c)

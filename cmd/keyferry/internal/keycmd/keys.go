@@ -15,8 +15,8 @@ func KeysCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "keys",
 		Short: "List, show, create, import, certify, rename and destroy keys",
-		Long: `Create a key and its certificate, rename or remove it on this node, or destroy it on every node. Name it by its
-label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If several keys of the
+		Long: `Create a key and its certificate, rename or remove it on this node, or destroy it on every node. Name a key
+by its label, its ID (hexadecimal), or at least 8 characters of its fingerprint. If several keys of the
 slot match, they are listed and nothing is changed.`,
 	}
 	c.AddCommand(

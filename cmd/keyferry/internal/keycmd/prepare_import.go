@@ -22,7 +22,8 @@ func keysPrepareImport(a *base.App) *cobra.Command {
 		Long: `Create an import key in this node's HSM, and save its public key in PEM. Another system then wraps
 keys for it, as in CKM_RSA_AES_KEY_WRAP. Import those files on this node with "keyferry keys import".
 
-The private half never leaves the HSM. It is destroyed when it expires.`,
+The import key's private key never leaves the HSM. It is destroyed when it expires, or, if the slot is closed
+then, at the next activation. In a slot with a key domain, it is destroyed after one import.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if period < time.Second || period > keywrap.MaxPeriod {

@@ -15,7 +15,8 @@ func keysPurpose(a *base.App) *cobra.Command {
 		Use:   "purpose SLOT KEY --purpose ca|ocsp|other",
 		Short: "Change what a key is for, and so which clients may use it",
 		Long: `Change what a key is for. Clients are limited to purposes, so this needs the same approvals as
-adding a client, and clients for other purposes lose the key at once; "keyferry keys show" lists them.
+adding a client, and clients that are not allowed the new purpose lose the key at once.
+"keyferry keys show" lists the clients that can use the key now.
 A key with the certificate of a CA or an OCSP responder keeps that purpose until you replace the
 certificate.`,
 		Args: cobra.ExactArgs(2),

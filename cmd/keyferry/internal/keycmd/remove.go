@@ -21,9 +21,11 @@ func keysRemove(a *base.App) *cobra.Command {
 that by repeating its label, or its ID if it has no label, with --confirm.
 
 Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry keys
-restore"). Nodes that see the same token lose it, too. For the last copy in the cluster, a script
-is refused, and must repeat the command with --accept-loss and the ID from the refusal.
-Copies on offline nodes and failed tokens do not count, nor do those that are being removed.`,
+restore"). But nodes that see the same token, as in a network HSM, lose the key, too.
+
+For the last copy in the cluster, a script is refused, and must repeat the command with --accept-loss and
+the ID from the refusal. Copies on offline nodes and failed tokens do not count, nor do those that are
+being removed.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			a.ConfirmByReview()

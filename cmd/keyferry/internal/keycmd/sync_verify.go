@@ -32,8 +32,9 @@ cannot be checked without the cluster. The signed result of a drill is verified 
 
 --identity also takes an export of the audit log, which has the earlier certificates of all nodes.
 
-The exit status is 1 if the file is not genuine. If it reports keys that have failed, are missing or
-were only opened, the command warns, and with --check exits with status 3.`,
+The exit status is 1 if the file is not genuine. A genuine file can still report that keys were not
+imported, or that a drill has not proved their restore. The command then warns, and
+with --check exits with status 3.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if (owner == "") != (pic == "") {

@@ -19,8 +19,9 @@ func syncWaiting(a *base.App) *cobra.Command {
 		Use:   "waiting [SLOT]",
 		Short: "List keys that wait for a decision by a person",
 		Long: `List keys that wait for a decision by a person: keys to be released because their
-slot requires it, and keys that were removed on one node while others still have them. Keys that
-a program has deleted on one node are listed with the time when the others delete them.`,
+slot requires it, and keys that were removed on one node while others still have them. In a slot
+that follows deletions, keys that a program has deleted on one node are listed with the time when the
+others delete them.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListWaitingKeys, request, func(list []keysync.Waiting, row func(...any)) {
 			row("SLOT", "KEY", "TYPE", "FINGERPRINT", "NODES", "WAITING", "", base.IfEmpty("No keys wait for a decision."))
@@ -65,7 +66,7 @@ func syncRelease(a *base.App) *cobra.Command {
 	return deciding(a, api.ReleaseKeys, "released for", &cobra.Command{
 		Use:   "release SLOT (KEY... | --all)",
 		Short: "Release keys, so that they are copied",
-		Long: `Release keys that wait for it: in slots with the synchronization mode "approval", and where a node lacks more
+		Long: `Release keys that wait for a person: in slots with the synchronization mode "approval", and where a node lacks more
 keys than may be copied at once. They are copied as soon as a node that has them can send them.
 "keyferry sync waiting" lists them.`,
 	})
@@ -92,15 +93,20 @@ that needs approval. "keyferry sync waiting" lists them.`,
 }
 
 func syncFollow(a *base.App) *cobra.Command {
-	return deciding(a, api.FollowDeletions, "deleted on all nodes, after", &cobra.Command{
+	c := deciding(a, api.FollowDeletions, "deleted on all nodes, after", &cobra.Command{
 		Use:   "follow SLOT (KEY... | --all)",
 		Short: "Delete keys on all nodes that a program has deleted on one",
 		Long: `Delete keys on all nodes that a program has deleted on one, without waiting for the time in the
-synchronization settings of their slot. If a token has lost most of its keys at once, or its node was offline when
-the delay ended, the other nodes keep theirs until somebody runs this command.
+synchronization settings of their slot. This works only in a slot that has such a time, from "keyferry slots
+sync --deletions". In other slots, use "keyferry keys destroy".
+
+If a token has lost most of its keys at once, or its node was offline or its slot closed when the delay ended,
+the other nodes keep their copies until somebody runs this command.
 
 "keyferry sync waiting" says for each key whether a backup or escrow can bring it back.`,
 	})
+	c.Flag("to").Usage = "only keys that a program has deleted on these `nodes`, separated by commas; all nodes still delete them"
+	return c
 }
 
 // deciding is a command that decides about waiting keys.
