@@ -22,12 +22,12 @@ func agentCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the service that the PKCS#11 module talks to",
-		Long: `The package runs this as keyferry-client.service, with the options in
+		Long: `The installed package runs the agent as keyferry-client.service, with the options in
 /etc/default/keyferry-client.
 
-All users of this machine can list the token's certificates and public keys.
-Private keys need the PIN. To serve only some users, name them or their groups.
-For a web server, name the user of its workers.
+All users of this machine can list the token's certificates and public keys. Private
+keys need the PIN. To serve only some users, name them with --allow-user or
+--allow-group. For a web server, name the user of its workers.
 
 With --credential, the agent is one of the replicas of a client. It only reads
 that file, and switches to a new credential when the file changes.

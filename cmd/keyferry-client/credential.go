@@ -18,9 +18,9 @@ func credentialCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "credential",
 		Short: "Create and replace the file that the replicas of a client share",
-		Long: `A client for replicas has one credential: a file for a Kubernetes or CI secret.
-Any number of agents can use it with --credential. Everyone who can read the file
-and the PIN can use the client's keys.`,
+		Long: `A client for replicas has one credential: a file for a Kubernetes or CI secret. Any
+number of agents can use it with --credential. Everyone who has both the file and
+the PIN can use the client's keys.`,
 		Example: "  keyferry-client credential create credential.json",
 		Args:    cobra.NoArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -65,8 +65,8 @@ func replaceCredentialCommand() *cobra.Command {
 		Short: "Replace the credential in a file, with a new enrollment code",
 		Long: `Reads the enrollment code from the terminal or from standard input, and writes a new
 credential to the file. The PIN stays. The credential that was in the file works
-until it expires or until the next replacement, and running agents switch to the
-new one when their file changes. So no copy fails.
+until it expires or until the next replacement, and running agents switch to the new
+one when their file changes. So copies keep working while you distribute the file.
 
 If the command is interrupted, repeat it with the same code.`,
 		Example: "  keyferry-client credential replace credential.json",
@@ -75,7 +75,7 @@ If the command is interrupted, repeat it with the same code.`,
 		},
 	})
 
-	c.Flags().BoolVar(&o.End, "end-other", false, "go on although copies still use the client's other credential, which ends")
+	c.Flags().BoolVar(&o.End, "end-other", false, "go on although copies still use another credential than the one in FILE; they then fail")
 	return c
 }
 

@@ -26,7 +26,8 @@ func enrollCommand() *cobra.Command {
 PIN that programs log in with. The PIN is shown only once. A running agent uses the
 enrollment at once. The code can be pasted in several lines.
 
-To use a further slot on this machine, enroll another client with --slot-id.
+To use a further slot on this machine, enroll another client with --slot-id, and
+start an agent for that slot, as the command tells you.
 
 If the command is interrupted, repeat it with the same code.`,
 		Example: "  sudo keyferry-client enroll",
@@ -69,7 +70,7 @@ If the command is interrupted, repeat it with the same code.`,
 	}
 
 	dirFlag(c, &o.Dir)
-	c.Flags().Var(&slot, "slot-id", "the `number` by which programs know the slot; it is added to the default directory, after a dot")
+	c.Flags().Var(&slot, "slot-id", "the `number` by which programs know the slot; with 2, the name of the default directory ends in .2")
 	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the enrollment code at `HOST:PORT`, instead of the address in the code")
 	c.Flags().StringVar(&pinFile, "pin-file", "",
 		fmt.Sprintf("take the PIN (%d to %d characters) from a `file`, for machines that need the same one", agent.MinPIN, agent.MaxPIN))

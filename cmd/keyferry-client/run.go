@@ -23,13 +23,14 @@ func runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [--credential FILE] -- COMMAND [ARGUMENT...]",
 		Short: "Run one command with an agent of its own, without root or systemd",
-		Long: `Starts an agent, runs the command, and stops the agent when the command ends.
-The command gets the agent's socket in KEYFERRY_CLIENT_SOCKET, and the path of the
-module in KEYFERRY_CLIENT_MODULE. The socket is in a temporary directory. Only
-this user can reach it, unless you name others.
+		Long: `Starts an agent, runs the command, and stops the agent when the command ends. The
+command gets the agent's socket in KEYFERRY_CLIENT_SOCKET, and the path of the
+module in KEYFERRY_CLIENT_MODULE. The socket is in a temporary directory. Only this
+user can reach it, unless you name others with --allow-user or --allow-group.
 
 Signals are passed on. The exit status is that of the command, 128 plus the signal
-that has killed it, 126 or 127 if it cannot be started, and 1 if the agent cannot.`,
+that has killed it, 126 or 127 if the command cannot be started, and 1 if the agent
+cannot be started.`,
 		Example: `  keyferry-client run --credential credential.json -- keyferry-client status
   keyferry-client run --credential credential.json -- ./sign-release`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -45,7 +45,7 @@ func (n slotID) dir(c *cobra.Command, flag string) string {
 // agentSlotFlag adds --slot-id to the command of the agent, and applies it to the values of --dir and --socket.
 func agentSlotFlag(c *cobra.Command, dir, socket *string) {
 	var n slotID
-	c.Flags().Var(&n, "slot-id", "serve the slot with this `number`; it is added to the socket and to the default directory, after a dot")
+	c.Flags().Var(&n, "slot-id", "serve the slot with this `number`; with 2, the names of the socket and the default directory end in .2")
 	c.PreRun = func(c *cobra.Command, _ []string) { *dir, *socket = n.dir(c, *dir), n.path(*socket) }
 }
 

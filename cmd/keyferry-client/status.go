@@ -38,11 +38,11 @@ func statusCommand() *cobra.Command {
 the program. With --sign, it also asks for the PIN, and makes and verifies a
 signature of a test text. A client that may not sign decrypts or derives instead.
 
-It checks all slots of this machine, or that of --slot-id. A PIN is tried only
-with one slot, by default 0.
+The command checks all slots of this machine, or only that of --slot-id. With --sign
+or --pin-file, it checks only one slot, by default 0.
 
-It lists the latest requests that have failed, with their reasons. Calls that
-the agent has refused itself are shown only to their user and to root.
+It lists the latest requests that have failed, with their reasons. Calls that the
+agent has refused itself are shown only to the user who made them, and to root.
 
 The exit status is 1 if something keeps programs from signing, and 0 otherwise,
 also with warnings. Wrong usage gives 2.`,
