@@ -17,7 +17,7 @@ func NotificationsCommand(a *base.App) *cobra.Command {
 		Use:   "notifications",
 		Short: "Show the recipients of notifications, and what they were told",
 		Long: `Show the recipients of all nodes with their last delivery, failures and next attempt, and the
-notifications that are open. More in docs/guides/notifications.md.`,
+problems and requests that they are being notified of. More in docs/guides/notifications.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetNotifications, nil, notificationsTable),
 	})
@@ -81,8 +81,9 @@ func notificationsTest(a *base.App) *cobra.Command {
 	return a.AddOutputFlag(&cobra.Command{
 		Use:   "test [RECIPIENT]",
 		Short: "Send a test message",
-		Long: `Send a test message to the recipient with this name, or to all. This node sends it if it has the
-recipient; otherwise another node does. Run the command on each node to test all of their files.
+		Long: `Send a test message to the recipient with this name, or to all. This node sends the message, unless
+only other nodes have that recipient. Each node uses its own configuration file, so run the command
+on each node to test them all.
 
 The exit status is 0 only if every recipient has accepted the message.`,
 		Example: "  keyferry notifications test\n  keyferry notifications test on-call",

@@ -17,7 +17,8 @@ func notificationRecipients(a *base.App) *cobra.Command {
 		Use:   "recipients",
 		Short: "List the recipients that were added for the cluster; create and remove them",
 		Long: `List the recipients that were added for the cluster. "keyferry notifications" shows their
-deliveries, and those of the configuration files. More in docs/guides/notifications.md.`,
+deliveries, and also the recipients in the nodes' configuration files. More in
+docs/guides/notifications.md.`,
 		Example: "  keyferry notifications recipients",
 		Args:    cobra.NoArgs,
 		RunE: base.Call(a, api.ListRecipients, nil, func(list []fsm.Recipient, row func(...any)) {
@@ -47,8 +48,8 @@ func recipientCreate(a *base.App) *cobra.Command {
 		Use:   "create NAME",
 		Short: "Add a recipient of notifications for all nodes",
 		Long: `Add a recipient for all nodes. Its server must be in allowed_addresses in the configuration file of
-each node. The command asks for its secrets in this order: the URL of a webhook, the password of
---user, the bearer secret and the signing secret.`,
+each node. The command asks for the secrets that apply, in this order: the URL, unless the kind is
+mail; the password of --user; the secret of --bearer; and the secret of --signed.`,
 		Example: `  keyferry notifications recipients create pki-team --to pki@example.com --from keyferry@example.com --smtp mail.example.com:587
   keyferry notifications recipients create chat --kind slack`,
 		Args:    cobra.ExactArgs(1),
@@ -93,7 +94,7 @@ each node. The command asks for its secrets in this order: the URL of a webhook,
 	base.SetChoices(c, "severity", "urgent", "warning", "note")
 	f.BoolVar(&bearer, "bearer", false, "send a secret in the header Authorization")
 	f.BoolVar(&signing, "signed", false, "sign each request of the kind json with a secret")
-	f.BoolVar(&noApprovals, "no-approvals", false, "do not send requests that wait for approval")
+	f.BoolVar(&noApprovals, "no-approvals", false, "do not notify this recipient of requests that wait for approval")
 	f.BoolVar(&q.KeyLabels, "key-labels", false, "let messages contain the labels of keys")
 	shared.AddFlags(c)
 	return base.AddIfNotExistsFlag(c)

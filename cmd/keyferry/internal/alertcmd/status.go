@@ -78,7 +78,8 @@ it shows the steps of the next ceremony, and whether you can switch the machine 
 			return checkStatus(s)
 		},
 	}
-	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if this node reports a problem; \"keyferry alerts --check\" covers all nodes")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if this node reports an urgent problem or a warning, or takes part in no cluster; "+
+		`"keyferry alerts --check" covers all nodes`)
 	return c
 }
 

@@ -14,9 +14,9 @@ func auditAcceptGap(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept-gap",
 		Short: "Accept that old entries of the audit log are lost on this node",
-		Long: `Accept that the missing entries of the audit log are lost. This ends the alert on this node, and its
-exports then begin after the gap. It is recorded in the audit log. No file is deleted, and "keyferry
-audit import" can still close the gap.`,
+		Long: `Accept that the missing entries of the audit log are lost. This ends the alert on this node, and
+this node's exports then begin after the gap. The audit log records your decision. No file is
+deleted, and "keyferry audit import" can still close the gap.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cl := a.Client()

@@ -43,13 +43,13 @@ func AuditCommand(a *base.App) *cobra.Command {
 	}
 
 	c.PostRun = func(c *cobra.Command, _ []string) { noteUnlistedEntries(c.Context(), a, filter) }
-	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`, and the ends of the actions that began with it")
+	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`; if such an entry starts an action, also the entry with its result")
 	c.Flags().StringVar(&filter.Who, "who", "", "only entries by the person, node or API token with this `name` or ID")
 	c.Flags().StringVar(&filter.By, "by", "", "only entries by this `group`: people, programs (API tokens and clients) or nodes")
 	c.Flags().StringVar(&filter.Client, "client", "", "only what the client with this `name` has done, and what was done with it")
-	c.Flags().StringVar(&signature, "signature", "", "only the records of what is in this "+signatureUsage)
+	c.Flags().StringVar(&signature, "signature", "", "only the records of the signatures in this "+signatureUsage)
 	c.Flags().StringVar(&filter.Node, "node", "", "only entries of this `node`")
-	c.Flags().StringVar(&filter.Act, "action", "", "only this `action`, as in the list")
+	c.Flags().StringVar(&filter.Act, "action", "", "only this `action`, as the column ACTION names it")
 	c.Flags().StringVar(&filter.Result, "result", "", "only with this `result`: started, done, refused or failed")
 	c.Flags().StringVar(&filter.Since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
@@ -58,7 +58,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 	base.SetChoices(c, "action", fsm.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
-	base.AddCheckFlag(c, "a signature of --signature has no record")
+	base.AddCheckFlag(c, "a signature in the file of --signature has no record")
 	c.AddCommand(auditStatus(a), auditExport(a), auditVerify(a), auditImport(a), auditDecrypt(a), auditAcceptGap(a))
 	return c
 }

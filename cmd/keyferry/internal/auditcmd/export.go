@@ -25,11 +25,12 @@ func auditExport(a *base.App) *cobra.Command {
 		Use:   "export --file FILE",
 		Short: "Export the audit log to a file that can be verified offline",
 		Long: `Export the audit log to a file: JSON lines with the entries and the signatures of the nodes.
-"keyferry audit verify" checks it on any machine, without a daemon. It includes the old entries
-in the files of this node, and is refused if some are missing. The export is recorded in the audit
-log.
+"keyferry audit verify" checks it on any machine, without a daemon. The export includes the old
+entries that this node keeps in files. If some of those are missing, the export is refused: see
+"keyferry audit import" and "keyferry audit accept-gap". The audit log records the export.
 
-If a node has delivered the record of a use late, the export continues past --until up to that entry.`,
+The record of a client's use of a key can reach the audit log late. If the use was before --until,
+the export continues past --until, up to the entry with that record.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			from, err := audit.ParseMoment(since, false)

@@ -16,7 +16,8 @@ func auditImport(a *base.App) *cobra.Command {
 		Short: "Bring old files of the audit log back to this node",
 		Long: `Bring old files of the audit log back to this node, for example after a restore. Give the files that
 end in .sealed from a destination of the backups, those that end in .jsonl.gz from the directory
-"audit" of any node, or a directory with such files. For the encrypted ones it asks for the recovery code.
+"audit" of any node, or a directory with such files. For .sealed files, the command asks for the
+recovery code.
 
 Each file is verified, and one that the node has is skipped. The other nodes get the files from
 this one. The exit status is 0 only if no entries are missing afterwards.`,

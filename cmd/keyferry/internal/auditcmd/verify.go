@@ -29,15 +29,16 @@ func auditVerify(a *base.App) *cobra.Command {
 from the data directory of any node. Get it from someone you trust, not from where the file
 came.
 
-If the owner was replaced, give the current certificate first, then each earlier one with
-another --owner. Signatures that only a missing certificate confirms do not count; the output
-lists them.
+If the owner was replaced, give the current certificate first, then each earlier one with another
+--owner. If you leave out an earlier owner, the signatures that depend on its certificate do not
+count, and the output lists them.
 
 Exit status:
-  0  the file is complete, and nodes of that owner signed it
+  0  no entry between the first and the last is missing or changed, and nodes of that owner
+     signed the file
   1  something is wrong; the output says where
-  3  the file is complete, but without an owner certificate anyone could have created it;
-     or it has no record of a signature of --signature`,
+  3  the file is intact, but you gave no --owner, so anyone could have created it;
+     or a signature in the file of --signature has no record`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			v, err := verifyExport(args[0], owners, signature)
@@ -60,7 +61,7 @@ Exit status:
 		},
 	}
 	c.Flags().StringArrayVar(&owners, "owner", nil, "`file` with the cluster's owner certificate; repeat for each earlier owner")
-	c.Flags().StringVar(&signature, "signature", "", "also find the records of what is in this "+signatureUsage)
+	c.Flags().StringVar(&signature, "signature", "", "also find the records of the signatures in this "+signatureUsage)
 	return c
 }
 

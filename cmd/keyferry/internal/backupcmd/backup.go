@@ -19,11 +19,15 @@ func BackupCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup",
 		Short: "Show the state of backups; list, create, verify and restore them",
-		Long: `Show what the stored backups restore, and how each destination works. A backup contains the state
-of the cluster, and the keys and authentication codes of its node. Only the recovery code opens it. Nodes create
-backups by schedule and after changes, and store them in their destinations, or else in their data
-directory. "keyferry backup destinations" lists the destinations, and adds them.
-More in docs/guides/backups.md.`,
+		Long: `Show what the stored backups restore, and how each destination works. A backup contains the state of
+the cluster, the extractable keys in its node's active slots, and the authentication codes that this
+node has generated. Opening a backup needs the recovery code, and also smart cards if you have
+chosen some for its keys.
+
+Once the cluster has a recovery code, nodes create backups by schedule and after changes, and store
+them in their destinations. Until you add a destination, backups are only in each node's data
+directory. "keyferry backup destinations" lists the destinations, and adds them. More in
+docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetBackupStatus, nil, backupsTable),
 	}

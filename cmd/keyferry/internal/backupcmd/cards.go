@@ -47,8 +47,10 @@ func cardsAdd(a *base.App) *cobra.Command {
 	c := q.AddFlags(&cobra.Command{
 		Use:   "add HOLDER",
 		Short: "Register the card of a person",
-		Long: `Register the card of a person. The holder lets it answer a request with "keyferry card answer", on any
-machine. With --reader, use a card in a reader of this machine.`,
+		Long: `Register the smart card of a person. The command shows a request, which the holder answers with the
+card by running "keyferry card answer" on any machine. With --reader, the command uses a card in a
+reader of this machine instead. The card protects backups only once you choose it with "keyferry
+backup cards use".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.Client()
@@ -79,7 +81,9 @@ func cardsUse(a *base.App) *cobra.Command {
 or its check value. A new backup key is created for them, and the cards need not be present.
 
 This cannot be undone: the recovery code alone never again opens the keys in new backups. You can
-choose other cards later, for example when one is lost. Several cards of one person count as one. Older backups still need the cards of their time.`,
+choose other cards later, for example when one is lost. Several cards of one person count as one. An
+older backup still opens as it did before: with the cards that were chosen when it was created, or
+with the recovery code alone if there were none.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.Client()
@@ -103,7 +107,7 @@ choose other cards later, for example when one is lost. Several cards of one per
 		},
 	}
 
-	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
+	c.Flags().IntVar(&need, "need", 0, "`number` of these cards that are needed to open the keys")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
@@ -112,8 +116,8 @@ func cardsHolder(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "holder CARD NAME",
 		Short: "Record that another person has a card now",
-		Long: `Record that another person has a card now. Before that, let both change its PIN with "keyferry card pin",
-so that the old holder cannot use it.`,
+		Long: `Record that another person has a card now. First have the old and the new holder change the card's
+PIN with "keyferry card pin", so that only the new holder knows it.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			cards, err := api.SetCardHolder.Call(c.Context(), a.Client(), api.SetCardHolderRequest{Card: args[0], Holder: args[1]})
@@ -125,7 +129,7 @@ so that the old holder cannot use it.`,
 func cardsRemove(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove CARD",
-		Short: "Remove a card that does not open the keys in backups",
+		Short: "Remove a registered card that is not among those chosen for new backups",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cards, err := api.RemoveCard.Call(c.Context(), a.Client(), api.RemoveCardRequest{Card: args[0]})

@@ -18,12 +18,14 @@ func cardsCopy(a *base.App) *cobra.Command {
 	c := q.AddFlags(&cobra.Command{
 		Use:   "copy CARD SPARE",
 		Short: "Let a spare card open the backups that its original opens",
-		Long: `Let a spare card open the backups that its original opens. First register the spare for the same person,
-with "keyferry backup cards add". Name both by their check values. The original then answers a request,
-which copies its shares. Both cards together count as one.
+		Long: `Let a spare card open the backups that its original opens. First register the spare for the same
+person, with "keyferry backup cards add". Name both cards by the check values that "keyferry backup
+cards" lists. The original card then answers a request, which copies its shares to the spare. Both
+cards together count as one.
 
-Each choice of cards has its own backup key. The spare gets a share of the current one, and of those of
-the backups in this node's destinations. For others, name one of their backups with --backup.`,
+Each "keyferry backup cards use" creates a new backup key. The spare gets the original's share of
+the current backup key, and of the keys of the backups in this node's destinations. For any other
+backup key, name one of its backups with --backup.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			locks, err := locksIn(backups)
@@ -83,8 +85,9 @@ func cardsDownload(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "download SPARE --file FILE",
 		Short: "Save the file that is kept with a spare card",
-		Long: `Save the file that is kept with a spare card. With it, the spare opens backups that are older than the
-card even if the cluster and all later backups are lost. Without the card, the file opens nothing.`,
+		Long: `Save the file that is kept with a spare card. With that file, the spare can stand in for its
+original in backups that are older than the spare, even if the cluster and all later backups are
+lost. Without the card, the file opens nothing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := base.SaveFile(c.Context(), a, api.DownloadSpareFile, api.SpareCardRef{Card: args[0]}, file); err != nil {

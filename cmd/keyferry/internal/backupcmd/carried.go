@@ -97,8 +97,9 @@ func carriedAdd(a *base.App) *cobra.Command {
 		Use:   "add FILE",
 		Short: "Record where a backup is kept that has passed a drill",
 		Long: `Record a place at which a backup file is kept. FILE must be identical to one in which a drill has
-verified keys, so this also checks a copy. It needs no recovery code. An earlier backup with the same
-file name at the same place counts as overwritten.`,
+verified keys, so this also checks a copy. It needs no recovery code. If an earlier backup is
+recorded with the same file name at the same place, Keyferry assumes that you have overwritten it,
+and no longer counts it there.`,
 		Example: `  keyferry backup carried add /media/second/root-backup.tar --kept-at "Bank vault, box 12"`,
 		Args:    cobra.ExactArgs(1),
 		RunE:    base.Call(a, api.AddCarriedBackup, request, carriedLines),

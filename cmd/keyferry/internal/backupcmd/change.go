@@ -20,9 +20,10 @@ func backupChange(a *base.App) *cobra.Command {
 	finish := &cobra.Command{
 		Use:   "finish",
 		Short: "Relock all key domains, and create a backup",
-		Long: `Relock all key domains, create a backup, and show what is left. Run it on the node on which the recovery
-code or the cards were changed. If a domain needs them, it asks once for the recovery code, and then for the
-previous one. Smart cards answer once for each domain. You can repeat it at any time.`,
+		Long: `Relock all key domains for the new recovery code or smart cards, create a backup, and show what is
+left. Run the command on the node on which the code or the cards were changed. If a domain needs
+them, the command asks once for the current recovery code, and then for the previous one. Smart
+cards answer once for each domain. You can repeat the command at any time.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			p, err := finishChange(c.Context(), a, cards, reader, spare)
@@ -36,9 +37,9 @@ previous one. Smart cards answer once for each domain. You can repeat it at any 
 	c := &cobra.Command{
 		Use:   "change",
 		Short: "Show what a change of the recovery code or the smart cards needs, and finish it",
-		Long: `Show what is left after "keyferry backup code --replace" or "keyferry backup cards use", and whether you may
-destroy the old paper or cards. Before a change, show what it will need.
-More in docs/guides/backups.md.`,
+		Long: `Show what is left after "keyferry backup code --replace" or "keyferry backup cards use", and whether
+you may destroy the old cards, or the paper with the old code. If no change is under way, show what
+the next one will need. More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetBackupChange, nil, func(p change.Plan, row func(...any)) {
 			changeTable(p, row)

@@ -16,10 +16,13 @@ func backupChecklist(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "checklist",
 		Short: "Show what is left to do after a restore, a forced recovery or a rollback",
-		Long: `Show the checklist of the last restore: each difference from the lost cluster, and a fresh backup.
-Until each item is done or dismissed, the status has a problem, and nodes start nothing that cannot be undone.
-After a forced recovery or a rollback, it asks for the recovery code, the smart cards and the accounts.
-More in docs/reference/restores.md.`,
+		Long: `Show the checklist of the last restore: it has an item for each difference from the lost cluster,
+and one for creating a new backup. After a forced recovery or a rollback, its items are to repeat
+lost changes, to enter the recovery code, and to check the smart cards and the accounts.
+
+Until each item is done or dismissed, "keyferry status" reports a problem, and nodes put off
+automatic steps that cannot be undone, such as deleting old backups. More in
+docs/reference/restores.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetChecklist, nil, checklistTable),
 	}
@@ -82,12 +85,12 @@ func dismissItem(a *base.App) *cobra.Command {
 		Short: "End an item of the checklist without doing it",
 		Long: `End an item of the checklist without doing it. The audit log records who did that, and why. ITEM is
 a name in the first column of the checklist, such as nodes. Dismiss the item owner when everybody
-has the new owner certificate. After a forced recovery or a rollback, dismiss changes, cards and people
-when you have checked them. The item code cannot be dismissed. Dismissing the item access accepts
-only the access that it lists now.
+has the new owner certificate. After a forced recovery or a rollback, dismiss the items changes,
+cards and people when you have dealt with them. The item code cannot be dismissed: run "keyferry
+backup code --again". Dismissing the item access accepts only the access that it lists now.
 
-For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
-open while other keys are missing.`,
+For the item keys, name the keys that you give up with --key, or give only --slot for all missing
+keys of that slot. The item stays open while other keys are missing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.DismissChecklistItem, func(_ *cobra.Command, args []string) (checklist.Dismissal, error) {
 			d := checklist.Dismissal{Item: args[0], Reason: reason}

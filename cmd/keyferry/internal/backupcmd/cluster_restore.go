@@ -48,15 +48,16 @@ needs, and shows its plan. Then it restores the accounts and settings, creates t
 domains, and imports and verifies the keys.
 
 If a slot needs approvers or custodians, the command says so and exits with status 1. The node
-continues automatically when they have acted. It keeps the recovery code in memory until it has all
-keys, for at most two hours. Run the command again to continue after any interruption, or to add
-files. On a node that has joined the restored cluster, it creates that node's tokens.
+continues automatically when they have acted. The node keeps the recovery code in memory until it
+has all keys, for at most two hours. Run the command again to continue after any interruption, or to
+add files. On a node that has joined the restored cluster, the command creates that node's tokens.
 
-With --node, or if you agree at the terminal, it also restores other nodes, now or when they join.
-Each gets the recovery code if it must join a key domain, and the authentication code of each slot
-in which it creates or opens a token. This node then keeps the codes until those nodes have their
-keys. The status is also 1 if one of them has joined and is not finished. To give a node other
-codes, leave it out, and run the command there.
+With --node, or if you agree at the terminal, the command also restores other nodes, now or when
+they join. Each of them gets the recovery code if it must join a key domain, and the authentication
+code of each slot in which it creates or opens a token. This node then keeps the codes until those
+nodes have their keys, within the same two hours. The exit status is also 1 if one of them has
+joined and is not finished. To give a node other authentication codes, leave it out of --node, and
+run the command on that node.
 
 Without a terminal, the first line of standard input is the recovery code, or empty if none is
 needed. One password for each --as follows. More in docs/guides/restore-a-cluster.md.`,
@@ -66,13 +67,14 @@ needed. One password for each --as follows. More in docs/guides/restore-a-cluste
 	c.Flags().StringArrayVar(&r.people, "as", nil, "`account` that takes part; can be repeated (default at a terminal: those in the plan)")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show the plan or the progress")
 	c.Flags().BoolVar(&r.yes, "yes", false, "restore the cluster without asking")
-	c.Flags().BoolVar(&r.stop, "stop", false, "make the nodes forget the codes, and start no further step")
+	c.Flags().BoolVar(&r.stop, "stop", false, "make the nodes forget the codes that you have entered, and start no further step")
 	c.Flags().StringVar(&r.nodes, "node", "", "other `nodes` to restore too, which get the codes that they need: all, or names separated by commas")
 	c.Flags().StringArrayVar(&r.codeFiles, "code-file", nil, "read the authentication code of a slot from a file: `SLOT=FILE`; can be repeated")
 	c.Flags().StringVar(&r.answers.Module, "slot-module", "", "`name` of the PKCS#11 module for slots whose earlier one is not on this node")
 	c.Flags().BoolVar(&r.answers.Outdated, "outdated", false, "restore keys with earlier names or certificates, if no file has the current ones")
-	c.Flags().StringVar(&r.history, "history", "", "`ID` of the history to restore, if the backups have several; or the name of its last backup")
-	c.Flags().BoolVar(&r.answers.OtherKeys, "other-keys", false, "also restore the keys that only another history has")
+	c.Flags().StringVar(&r.history, "history", "",
+		"if the backups come from different histories of the cluster: `ID` of the one to restore, or the name of its last backup")
+	c.Flags().BoolVar(&r.answers.OtherKeys, "other-keys", false, "also restore the keys that are only in a history which you have not chosen")
 	c.Flags().BoolVar(&r.rehearsal, "rehearsal", false, "only rehearse, beside the real cluster: see docs/guides/rehearse-a-restore.md")
 	c.Flags().BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	r.cards.AddModuleFlag(c)

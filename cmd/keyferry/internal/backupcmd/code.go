@@ -23,9 +23,10 @@ Without it nobody can open a backup, and it is stored nowhere else. Backups star
 typed back. At a terminal, you can type it again after a mistake; an empty line ends the command.
 
 With --again, enter the current recovery code. This is needed after the owner of the cluster was
-replaced, and after a forced recovery or a rollback.
-With --replace, create another one. Older backups still need the old one, and so do key domains.
-Keep it until "keyferry backup change" says that you may destroy it.`,
+replaced, and after a forced recovery or a rollback. With --replace, create another recovery code.
+Older backups still need the old code, and so do key domains until you relock them with "keyferry
+backup change finish". Keep the old code until "keyferry backup change" says that you may destroy
+it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cl := a.Client()

@@ -20,8 +20,9 @@ func backupCoverage(a *base.App) *cobra.Command {
 		Use:   "coverage [SLOT]",
 		Short: "Show for each key the newest stored backup that restores it",
 		Long: `Show for each key the newest stored backup that restores it, or why there is none. A backup counts
-if its node has read it from the destination, still finds it there, and the current recovery code and
-smart cards open it. A download counts only as a carried backup: see "keyferry backup carried".`,
+if the node that created it has read it back from the destination and still finds it there, and if
+the current recovery code and smart cards open it. A download counts only as a carried backup: see
+"keyferry backup carried".`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListBackupCoverage, request, func(keys []catalog.Key, row func(...any)) {
 			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP", base.IfEmpty("No keys were found."))

@@ -97,10 +97,12 @@ func destinationCreate(a *base.App) *cobra.Command {
 		Use:   "create NAME ADDRESS",
 		Short: "Add a destination for the backups of all nodes",
 		Long: `Add a destination for all nodes. ADDRESS is a directory, https://host/bucket/prefix for an S3 store,
-or sftp://user@host/directory. It must be in allowed_addresses in the configuration file of each node.
+or sftp://user@host/directory. The directory or server must be in allowed_addresses in the
+configuration file of each node.
 
 For S3, the command asks for the ID of the access key and for its secret. For SFTP, it prints a
-public key to authorize on the server. --replace creates a new one, unless you add --keep-key.`,
+public key to authorize on the server. --replace creates a new SSH key, which you must authorize
+again, unless you add --keep-key.`,
 		Example: `  keyferry backup destinations create nas /mnt/nas/keyferry
   keyferry backup destinations create s3 https://s3.eu-central-1.amazonaws.com/bucket/keyferry
   keyferry backup destinations create vault sftp://backup@vault.example.com/~/keyferry --host-key "ssh-ed25519 AAAA"`,

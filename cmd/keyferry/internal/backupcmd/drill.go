@@ -29,22 +29,24 @@ func backupDrill(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drill [FILE]",
 		Short: "Verify that the keys in a backup can be restored, without restoring them",
-		Long: `Verify that the keys in a backup can be restored. Each key takes the path of a restore to this node's
-token in its slot, signs a test message, and is deleted again. The signatures are compared with the
-recorded public keys. The result names the HSM. It asks for the recovery code.
+		Long: `Verify that the keys in a backup can be restored. Each key is unwrapped on this node's token in its
+slot, as in a restore, signs a test message, and is deleted again. The signatures are compared with
+the recorded public keys. The result names the HSM. The command asks for the recovery code, and for
+smart cards if they protect the keys.
 
-If the slot is not active on this node, the admin token opens its keys instead. They are then "opened
-only": the backup is intact, but their restore is not proved.
+If a slot is not active on this node, the admin token tests that slot's keys instead. These keys are
+then "opened only": the backup is intact, but it is not proved that the slot's token can take them.
 
-Without FILE, the newest backup with keys is used that this node finds in its destinations.
+Without FILE, the drill uses the newest backup with keys in this node's destinations.
 
 With FILE and --kept-at, the file then counts as a backup for the keys that were verified, on your
 word that it is kept at that place. Nothing is recorded if a key fails. See "keyferry backup carried".
 
-The exit status is 1 if a key in the backup has failed, and 3 if one was opened only. Keys that are not
-in the backup make the drill incomplete; they are listed with the reason, and with the backup that
-contains them. That is a warning, and so is a backup that could restore only keys, but not the whole
-cluster. With --check, the exit status is then 3 as well.`,
+The exit status is 1 if a key in the backup has failed, and 3 if one was opened only. Keys that are
+not in the backup make the drill incomplete; they are listed with the reason, and with the backup
+that contains them. An incomplete drill is only a warning. So is a backup from which you could
+restore the keys, but not the whole cluster. With --check, the exit status is 3 in these two cases
+as well.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return runDrill(a, c, args, q) },
 	}

@@ -17,8 +17,9 @@ func EscrowCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "escrow",
 		Short: "List the keys in escrow; add, recover and remove them",
-		Long: `Show the keys in escrow and the master escrow keys. A key with a verified copy can be recovered after all
-tokens have lost it, if several people approve.`,
+		Long: `Show the keys in escrow and the master escrow keys. A key with a verified copy can be recovered
+after all tokens have lost it, if other people approve. That needs a policy on escrow.recover:
+without one, nobody can recover a key.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetEscrow, nil, escrowTable),
 	}
@@ -28,15 +29,18 @@ tokens have lost it, if several people approve.`,
 		&cobra.Command{
 			Use:   "activate MASTERKEY",
 			Short: "Use another master escrow key of a slot for new keys",
-			Long:  "Wrap new keys for this master escrow key. Keys that are in escrow already keep theirs.",
-			Args:  cobra.ExactArgs(1),
-			RunE:  a.Saying("The master escrow key {} is now the active one of its slot.", base.Call(a, api.ActivateMasterKey, named, nil)),
+			Long: `Make this master escrow key the active one of its slot. If that slot is the default escrow slot, keys
+that you add to escrow from now on are wrapped for it. Keys that are in escrow already stay wrapped
+for their earlier master escrow key.`,
+			Args: cobra.ExactArgs(1),
+			RunE: a.Saying("The master escrow key {} is now the active one of its slot.", base.Call(a, api.ActivateMasterKey, named, nil)),
 		},
 		&cobra.Command{
 			Use:   "slot SLOT",
 			Short: "Choose the default escrow slot",
-			Long: `Choose the slot whose active master escrow key is used for new keys. The slot must allow key escrow, and
-its tokens need the highest security level that other slots have.`,
+			Long: `Choose the default escrow slot. Keys that you add to escrow are wrapped for its active master escrow
+key. The slot must allow key escrow, and its tokens need a security level at least as high as that
+of every other slot.`,
 			Args: cobra.ExactArgs(1),
 			RunE: a.Saying("{} is now the default escrow slot.",
 				base.Call(a, api.SetEscrowSlot, base.FromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil)),
@@ -44,7 +48,7 @@ its tokens need the highest security level that other slots have.`,
 		&cobra.Command{
 			Use:   "remove KEY",
 			Short: "Remove a key from escrow",
-			Long:  "Delete the copy of a key in escrow. Its other copies stay. If it has none, you must confirm that loss.",
+			Long:  "Delete the copy of a key in escrow. The key's other copies stay. If that was its last copy, you must confirm the loss of the key.",
 			Args:  cobra.ExactArgs(1),
 			RunE:  a.Saying("The key {} is removed from escrow.", base.Call(a, api.RemoveEscrowedKey, named, nil)),
 		},
@@ -63,9 +67,10 @@ func escrowAdd(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add SLOT KEY",
 		Short: "Keep an existing key in escrow",
-		Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
-that the key has now, and for the master escrow key that is active now. Where a policy protects keys from
-being destroyed, only a copy that has failed its check can be replaced.`,
+		Long: `Take a key on this node into escrow. If the key is in escrow already, a new copy replaces the old
+one. The new copy has the key's current certificates, and is wrapped for the master escrow key that
+is active now. If a policy requires approval for destroying or removing keys, you can replace only a
+copy that has failed its check.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			kept, err := api.EscrowKey.Call(c.Context(), a.Client(), base.KeyRef(args))
@@ -106,8 +111,9 @@ func escrowCreate(a *base.App) *cobra.Command {
 		Use:     "create-master-key SLOT LABEL",
 		Aliases: []string{"create"},
 		Short:   "Create a master escrow key",
-		Long: `Create a master escrow key in the HSM of this node. The slot must allow key escrow. The key is synchronized
-and backed up like any key of its slot. The first one of a slot is active.`,
+		Long: `Create a master escrow key in the HSM of this node. The slot must allow key escrow. The key is
+synchronized and backed up like any key of its slot. The first master escrow key of a slot becomes
+that slot's active one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.CreateMasterKey, base.FromArgs(func(args []string) api.CreateMasterKeyRequest {
 			n.Slot = args[0]
@@ -117,7 +123,7 @@ and backed up like any key of its slot. The first one of a slot is active.`,
 
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.MarkFlagRequired("label")
-	c.Flags().BoolVar(&n.Active, "activate", false, "use it for new keys from now on")
+	c.Flags().BoolVar(&n.Active, "activate", false, "make it the active master escrow key of its slot")
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingMasterKey(c.Context(), a, args[0], n.Label, n.Active)
 	})

@@ -18,18 +18,22 @@ func backupRestore(a *base.App) *cobra.Command {
 		Use:   "restore (FILE | --uploaded) (--slot SLOT | --all-slots | --as ACCOUNT)",
 		Short: "Restore keys from a backup, or a lost cluster on this new node",
 		Long: `With --slot or --all-slots, restore keys to the slots of this node. The slots must exist and be
-active. It asks for the recovery code. Existing keys are skipped, and nothing is overwritten, so you can
-repeat it. Keys that somebody has deleted on this node are restored only with --key or --deleted, and
-keys that were destroyed on every node only with --destroyed. After the restore of a cluster, keys of
-which another backup has later names or certificates need --key or --outdated. A slot that is closed or
-waits for approval does not stop the others: the command names it, and fails.
+active. The command asks for the recovery code, and for smart cards if they protect the keys.
+Existing keys are skipped, and nothing is overwritten, so you can repeat the command. Keys that
+somebody has deleted on this node are restored only with --key or --deleted, and keys that were
+destroyed on every node only with --destroyed. After the restore of a cluster, keys of which another
+backup has later names or certificates need --key or --outdated. A slot that is closed or waits for
+approval does not stop the others: the command names it, and fails.
 
-With --as, restore a cluster of which no node is left. Run this on a node that does not belong to a cluster
-yet. It asks for the recovery code and for the password of each account that --as names, as it was
-when the backup was created. At least one of them must be a security officer, and policies can require
-their approvers: --dry-run shows who has to take part.
+With --as, restore the accounts and settings of a cluster of which no node is left. To get its slots
+and keys back too, run "keyferry cluster restore" afterwards, or instead. Use a node that does not
+belong to a cluster yet. The command asks for the recovery code and for the password of each account
+that --as names, as it was when the backup was created. At least one of these accounts must be a
+security officer, and the approvers of policies may be needed too: --dry-run shows who has to take
+part.
 
-All other accounts are disabled until a security officer enables them, and clients are closed.`,
+All other accounts are disabled until a security officer enables them. Clients are closed, and all
+API tokens end.`,
 		Args: keys.args,
 		RunE: func(c *cobra.Command, args []string) error {
 			from, err := keys.source(args)
@@ -48,7 +52,7 @@ All other accounts are disabled until a security officer enables them, and clien
 		},
 	}
 
-	c.Flags().StringSliceVar(&people, "as", nil, "`account` whose owner restores; give several if a policy asks for more people")
+	c.Flags().StringSliceVar(&people, "as", nil, "`account` that takes part in restoring the cluster; give several if a policy asks for more people")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	keys.flags(c)
 	return c

@@ -37,8 +37,10 @@ func backupVerify(a *base.App) *cobra.Command {
 cluster and no recovery code. With --owner, also verify that the node belongs to your cluster: give
 the owner certificate, and get it from someone you trust, not from where the backup came.
 
-The exit status is 1 if the file is damaged or cannot be restored. If it lacks keys of its node, such as
-those of a closed slot, the command warns, and with --check exits with status 3.`,
+The exit status is 1 if the file is damaged, belongs to another owner than --owner, or cannot be
+restored because the recovery code had not confirmed a new owner. If the backup lacks keys of its
+node, such as those of a closed slot, the command warns, and with --check exits with status 3. Only
+"keyferry backup drill" tests whether the keys can be restored.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			v, err := verifyBackup(args[0], owner)

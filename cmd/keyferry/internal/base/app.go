@@ -45,5 +45,6 @@ func (a *App) AddGlobalFlags(root *cobra.Command) {
 	root.PersistentFlags().StringVar(&a.Socket, "socket", EnvOr("KEYFERRY_SOCKET", config.DefaultSocket),
 		"`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
 	a.remote.register(root)
-	root.PersistentFlags().StringVar(&a.Loss, "accept-loss", "", "accept the loss with this `ID`, for which the command was refused")
+	root.PersistentFlags().StringVar(&a.Loss, "accept-loss", "",
+		"if the command was refused because of a loss, accept that loss: give the `ID` from the refusal")
 }

@@ -108,7 +108,7 @@ func (a *App) IfNotExists(c *cobra.Command, find FindFunc) *cobra.Command {
 
 // AddIfNotExistsFlag adds --if-not-exists to a command that calls Ensure itself.
 func AddIfNotExistsFlag(c *cobra.Command) *cobra.Command {
-	c.Flags().Bool(IfNotExistsFlag, false, "succeed without a change if it exists with these settings, and fail if it has others")
+	c.Flags().Bool(IfNotExistsFlag, false, "if the object exists already, change nothing: succeed if it has these settings, and fail otherwise")
 	if c.Flags().Lookup("replace") != nil {
 		c.MarkFlagsMutuallyExclusive(IfNotExistsFlag, "replace")
 	}

@@ -19,8 +19,8 @@ type OutboundFlags struct {
 
 // AddFlags adds --issuer-file and --replace to a command.
 func (o *OutboundFlags) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.issuersFile, "issuer-file", "", "`file` with the issuer of the server's certificate, if the nodes do not trust it")
-	c.Flags().BoolVar(&o.Replace, "replace", false, "replace all settings and secrets of the one with this name")
+	c.Flags().StringVar(&o.issuersFile, "issuer-file", "", "`file` with the certificate of the server's CA, if the nodes do not trust that CA")
+	c.Flags().BoolVar(&o.Replace, "replace", false, "if NAME exists, replace all its settings and secrets")
 }
 
 // Read returns the issuers as PEM, and the version that the request must find: zero for a new entry, or nil with --replace.

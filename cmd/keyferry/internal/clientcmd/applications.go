@@ -20,12 +20,15 @@ func ApplicationsCommand(a *base.App) *cobra.Command {
 		Use:     "applications",
 		Aliases: []string{"apps"},
 		Short:   "List the programs on nodes that load the HSM's own module; create, restart and remove them",
-		Long: `An application is a program on a node that loads the HSM's own module, such as EJBCA or nginx. Keyferry
-restarts it on a node when all its slots are active again after a restart, when Keyferry has changed keys,
-names or certificates in one of them, and when an authentication code that it gets from Keyferry has changed.
+		Long: `An application is a program on a node that loads the HSM's own module, such as EJBCA or nginx.
+Keyferry restarts it on a node when all its slots are active again after one was closed, when
+Keyferry has added or changed a key, a name or a certificate in one of them, and when an
+authentication code that the application gets from Keyferry has changed. Removing a key causes no
+restart.
 
-Nodes restart an application one after the other. A failed restart is repeated three times, and the
-other nodes wait until it has succeeded.`,
+Nodes restart an application one after the other. A node tries a failed restart again up to three
+times. Until that restart has succeeded, the other nodes postpone their restarts for changed keys or
+codes.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListApplications, nil, func(list []fsm.App, row func(...any)) {
 			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS", base.IfEmpty("No applications were found."))

@@ -17,16 +17,16 @@ func appAdd(a *base.App) *cobra.Command {
 		Long: `Add an application, or change one. When you change one, give all settings: those that you leave
 out get their defaults.
 
-How it is restarted:
+How the application is restarted (restart_dir and restart_units are settings of each node):
   --command     a file in restart_dir, which only root can change
   --unit        a systemd unit listed in restart_units
   --kubernetes  CLUSTER:NAMESPACE/KIND/NAME, with a cluster from the node's configuration; KIND
                 is deployment, statefulset or daemonset
   --webhook     a webhook from the node's configuration
 
-How it gets the authentication codes of its active slots:
+How the application gets the authentication codes of its active slots:
   --codes file   from files in memory, for --owner and --group. "keyferry applications show" prints their URIs (RFC 7512)
-  --codes stdin  on standard input of the restart command: lines with label, tab and code
+  --codes stdin  on standard input of --command: for each slot, a line with its label, a tab and its code
   --codes none   not from Keyferry (default)
 
 --manual-codes also delivers codes of manual and shared slots, from activation until the slot is
@@ -57,9 +57,11 @@ the code.`,
 	f.StringVar(targets[fsm.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
 	f.StringVar(targets[fsm.RestartWebhook], "webhook", "", "`name` of a webhook")
 	f.StringVar(&app.Delivery.Kind, "codes", fsm.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
-	f.StringVar(&app.Delivery.Owner, "owner", "", "`user` who owns the files of --codes file, by name or number (default: the user that the daemon runs as)")
-	f.StringVar(&app.Delivery.Group, "group", "", "`group` of those files (default: the owner's, or the daemon's if the owner is a number)")
-	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files: 0400 (default) or 0440")
+	f.StringVar(&app.Delivery.Owner, "owner", "",
+		"`user` who can read the files of --codes file, by name or number (default: the user that the daemon runs as)")
+	f.StringVar(&app.Delivery.Group, "group", "",
+		"`group` that can read the files of --codes file, with --mode 0440 (default: the owner's, or the daemon's if the owner is a number)")
+	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files of --codes file: 0400 (default) or 0440")
 	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are active")
 	base.SetChoices(c, "codes", fsm.DeliverNone, fsm.DeliverFile, fsm.DeliverStdin)
 	c.MarkFlagRequired("slot")

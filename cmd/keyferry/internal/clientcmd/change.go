@@ -20,8 +20,9 @@ func signingChange(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
 		Short: "Change the slot, keys, rights or limits of a client",
-		Long: `Change what a client may sign. Its client secret or certificate stays, and so does everything that
-you leave out. A change that allows more needs the same approvals as creating a client.`,
+		Long: `Change what a client may do. Its client secret or certificate stays, and so does each setting that
+you leave out. --key, --purpose and --rights replace the whole list, so also name what the client
+should keep. A change that allows more needs the same approvals as creating a client.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Name = args[0]
@@ -58,7 +59,7 @@ you leave out. A change that allows more needs the same approvals as creating a 
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
 	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record")
-	return base.AddCheckFlag(c, "a node has not confirmed --record")
+	return base.AddCheckFlag(c, "a node has not confirmed that it applies --record")
 }
 
 func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {

@@ -16,7 +16,8 @@ func signingClose(a *base.App) *cobra.Command {
 		Long: `Stop a client from using keys. This needs no approval, and withdraws the requests to open it. The client
 keeps its credential, and its running programs work again when it is opened.
 
-Closing needs a majority of the nodes. The command names the nodes that have not confirmed it.`,
+Closing needs a majority of the nodes. The command names the nodes that have not confirmed the
+closing. A node that is cut off serves the client until that node is back.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Name = args[0]
@@ -35,5 +36,5 @@ Closing needs a majority of the nodes. The command names the nodes that have not
 	}
 
 	c.Flags().StringVar(&q.Reason, "reason", "", "`text` for the audit log")
-	return base.AddCheckFlag(c, "a node has not confirmed it")
+	return base.AddCheckFlag(c, "a node has not confirmed the closing")
 }

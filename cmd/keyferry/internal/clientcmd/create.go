@@ -17,12 +17,12 @@ func signingAdd(a *base.App) *cobra.Command {
 		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
 		Aliases: []string{"add"},
 		Short:   "Let a program use keys of a slot; prints its client secret or enrollment code once",
-		Long: `Let a program use keys of a slot. With --pkcs11 it gets an enrollment code for its machine. Otherwise
-it uses the HTTPS API, with --certificate or with a client secret. Both are printed once
-and not stored.
+		Long: `Let a program use keys of a slot. With --pkcs11, you get an enrollment code for the program's
+machine. Otherwise the program uses the HTTPS API, with the certificate in --certificate or else
+with a client secret. An enrollment code or a client secret is printed only once.
 
-With --replicas, the enrollment code creates a credential file that any number of copies of the program share,
-as in Kubernetes or CI. Everyone who can read that file and the PIN can use the keys.
+With --replicas, the enrollment code creates a credential file that any number of copies of the
+program share, as in Kubernetes or CI. Everyone who has both that file and the PIN can use the keys.
 
 With --closed, the client can use keys only after "keyferry clients open".`,
 		Args: cobra.ExactArgs(1),
@@ -57,13 +57,13 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
-		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
+		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 or --replicas the default is %d", signing.DefaultPKCS11PerMinute))
 	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
 	f.BoolVar(&n.Replicas, "replicas", false, "like --pkcs11, for any number of copies that share one credential")
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
 	f.BoolVar(&n.Record, "record", false, recordUsage)
 	f.StringVar(&n.NewKeys, "new-keys", strictest, newKeysUsage)
-	f.BoolVar(&n.Closed, "closed", false, "it cannot use keys until it is opened")
+	f.BoolVar(&n.Closed, "closed", false, "create the client closed, so that it cannot use keys until it is opened")
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
 	c.MarkFlagsMutuallyExclusive("replicas", "certificate")

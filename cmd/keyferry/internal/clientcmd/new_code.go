@@ -51,11 +51,16 @@ func signingCode(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "new-code CLIENT",
 		Short: "Create a new enrollment code for a PKCS#11 client",
-		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost, its
-certificate has expired, or the cluster was restored. The current machine works until the code is
-used. This needs the same approvals as creating a client. A client that was closed on purpose stays closed.
+		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost,
+its certificate has expired, or the cluster was restored. The current machine works until the code
+is used. This needs the same approvals as creating a client. A client that was closed on purpose
+stays closed.
 
-For a client for replicas, the code replaces the credential that its copies share.`,
+If a restore has closed the client, the current machine loses its access at once. The client is then
+opened, if the backup has it as open without a time limit.
+
+For a client for replicas, give the code to "keyferry-client credential replace", which replaces the
+credential that the copies share.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			credential, err := api.CreateEnrollmentCode.Call(c.Context(), a.Client(), signingClientRef(args))

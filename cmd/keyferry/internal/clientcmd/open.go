@@ -17,10 +17,11 @@ func signingOpen(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "open CLIENT [--for TIME] [--reason TEXT]",
 		Short: "Let a closed client use its keys, for a period or until it is closed",
-		Long: `Let a client use its keys, with the credential that it has. This needs the same approvals as creating
-a client. A period begins with the last approval, and each node ends it, also without the others.
+		Long: `Let a client use its keys, with the credential that it has. This needs the same approvals as
+creating a client. With --for, the period begins with the last approval, or at once if none is
+needed. Each node stops serving the client when the period ends, even if that node is cut off.
 
-For a client that is open, --for sets the time that is left. Shortening it needs no approval.`,
+For a client that is open, --for sets the time that is left. Shortening that time needs no approval.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			length, valid := parsePeriod(period)

@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-var recordUsage = fmt.Sprintf("record each use of a key in the audit log, and refuse more than %d a day on each node", fsm.MaxClientRecords)
+var recordUsage = fmt.Sprintf("record each use of a key in the audit log, and refuse more than %d uses a day on each node", fsm.MaxClientRecords)
 
 // recordWords says what the audit log gets of a client.
 func recordWords(c fsm.SigningClient) string {

@@ -25,9 +25,10 @@ func ConfigureCommand(a *base.App) *cobra.Command {
 		Long: `List the installed PKCS#11 modules, and write the chosen one into the configuration file. On a
 terminal, the command asks for the module if the file has none yet.
 
-It also writes down the node's name and addresses, which come from the host name unless you give
---name or --host. Comments and other settings stay as they are. SoftHSM gets a token directory
-that belongs to the user of the daemon. The module of a member is never replaced.`,
+The command also saves the node's name and addresses, which come from the host name unless you give
+--name or --host. Comments and other settings stay as they are. SoftHSM gets a token directory that
+belongs to the user of the daemon. Once the node has created or joined a cluster, the command
+refuses to replace its module or its name. You can still add a module, with --add.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			path, err := filepath.Abs(path)

@@ -53,7 +53,8 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")
 	c.Flags().StringVar(&opts.Sync, "sync", fsm.Automatic, "how keys of new slots are synchronized: automatic, approval or files")
 	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles)
-	c.Flags().BoolVar(&opts.Story, "story", false, "start with example keys, certificates and backups; with another --sync than automatic, with one key on node1")
+	c.Flags().BoolVar(&opts.Story, "story", false,
+		"start with example keys, certificates and backups; if --sync is not automatic, with only one key, on node1")
 	c.Flags().BoolVar(&opts.Cards, "cards", false, "add software cards and accounts for their holders, to practice without smart cards")
 	c.Flags().BoolVar(&opts.Container, "container", false, "let WebConf listen on all addresses instead of 127.0.0.1, so that a container can publish its ports")
 	c.Flags().StringVar(&opts.ClientModule, "client-module", "", "`file` of the PKCS#11 client's module, if it is neither next to this program nor installed")

@@ -16,9 +16,10 @@ func ReloadCommand(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "reload",
 		Short: "Apply changes of the configuration file, without closing a slot",
-		Long: `Have the daemon read its configuration file again. It applies backup destinations, notifications,
-metrics, the ways to restart applications, the certificate of WebConf and the log level, and names
-the settings that need a restart. A wrong file changes nothing.
+		Long: `Have the daemon read its configuration file again. The daemon applies the settings that can change
+while it runs, such as backup destinations, notifications, allowed_addresses, metrics, the ways to
+restart applications, the certificate of WebConf and the log level. The command names the changed
+settings that need a restart. If the file is not valid, the daemon keeps all its earlier settings.
 
 "systemctl reload keyferry" and SIGHUP do the same, and write the result to the daemon's log.`,
 		Args: cobra.NoArgs,

@@ -22,11 +22,13 @@ func RepairCommand(a *base.App) *cobra.Command {
 Nothing is deleted, and no token is touched. The next start takes the cluster's data from the other
 nodes. Stop the daemon first, and run this command as root or as the daemon's user.
 
-No other node has node.db and node.key, or the data of a cluster of one node. For those, the command
-changes nothing, and says what is lost and what to do.
+Other nodes cannot replace this node's own files node.db and node.key, or the data of a cluster that
+has only this node. If one of these is damaged, the command says what is lost and what to do, and
+changes nothing unless you add --start-over.
 
-If a forced recovery or a restore has left two clusters, run it with --two-clusters on each node of
-the one that you give up. Those nodes keep their slots and stored codes, and can then join the other.`,
+If a forced recovery or a restore has left two clusters, run the command with --two-clusters on each
+node of the cluster that you give up. Those nodes keep their slots and stored codes, and can then
+join the other cluster with a new invitation.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			scope := datadir.Damaged

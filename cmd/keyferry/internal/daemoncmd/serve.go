@@ -26,7 +26,7 @@ A new node waits until it belongs to a cluster. To set it up in a browser, get a
 with "keyferry setup-code". Or run "keyferry init" on the first node, and "keyferry join" on all
 others.
 
-It refuses to run as root if the data directory belongs to another user.`,
+The daemon refuses to run as root if the data directory belongs to another user.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)

@@ -12,10 +12,10 @@ func SetupCodeCommand(a *base.App) *cobra.Command {
 		Use:     "setup-code",
 		Aliases: []string{"first-code"},
 		Short:   "Print a setup code for setting up this node in a browser",
-		Long: `Print a setup code for setting up this node in WebConf, and the fingerprint of the
-certificate that the browser should show. On a new node, the code lets you create a cluster or
-join one. If the cluster has no account yet, it lets you create the first administrator. It is
-valid for 24 hours and replaces the previous one.`,
+		Long: `Print a setup code for setting up this node in WebConf, and the fingerprint of the certificate that
+the browser should show. On a new node, the code lets you create, join or restore a cluster. If the
+cluster has no account yet, the code lets you create the first administrator. The code is valid for
+24 hours and replaces the previous one.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.CreateFirstCode, nil, func(f api.FirstCode, row func(...any)) {
 			row("WebConf", f.WebConf)

@@ -38,8 +38,9 @@ func SupportBundleCommand(a *base.App) *cobra.Command {
 a bug report. It also works if the daemon is not running. Run it as root, so that it can read
 the journal.
 
-The file contains no keys, codes, passwords or other secrets. It does contain the names of nodes, slots,
-keys and people, so read it before you send it. Nothing is sent anywhere.`,
+The file contains no keys, codes, passwords or other secrets, unless you add --module-output. It
+does contain the names of nodes, slots, keys and people, so read it before you send it. Nothing is
+sent anywhere.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, _ := config.Read(o.config) // the bundle reports errors in the file

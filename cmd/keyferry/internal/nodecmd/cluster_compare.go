@@ -19,12 +19,12 @@ func clusterCompare(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "compare",
 		Short: "Check that all nodes have the same data",
-		Long: `Check that all nodes have the same data: slots, keys, packages, accounts and audit log. Each
-node computes a hash of it at the same log entry. The command fails if the hashes differ. Nodes
+		Long: `Check that all nodes have the same data: slots, keys, packages, accounts and audit log. Each node
+computes a hash of its data, as of the same change. The command fails if the hashes differ. Nodes
 that are offline are listed, but are not an error.
 
-If nodes have applied different changes, as after a return to a snapshot, it lists the changes
-and keys that only this node's side has.`,
+If nodes have applied different changes, as after a return to a snapshot, the command lists the
+changes and keys that only this node has, together with the nodes that agree with it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			found, err := api.CompareNodes.Call(c.Context(), a.Client(), api.None{})

@@ -20,15 +20,18 @@ func clusterLeave(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leave",
 		Short: "Prepare a removed node to join again, or undo a cluster that was created by mistake",
-		Long: `Prepare this node, which was removed from its cluster or left behind, to join again. It forgets
-the cluster at its next start, but keeps its tokens and their authentication codes. Then restart its daemon and
-join with a new invitation: "keyferry join". If a key is only in escrow, and no node confirms that
-the cluster has that copy, a script is refused, and repeats the command with --accept-loss and the
+		Long: `Prepare this node, which was removed from its cluster or left behind, to join again. It forgets the
+cluster at its next start, but keeps its tokens and their authentication codes. After this command,
+restart the daemon, and run "keyferry join" with a new invitation.
+
+A key that is only in escrow may be lost, unless another node confirms that the cluster has that
+copy too. In a script, the command is then refused. To go on, repeat it with --accept-loss and the
 ID from the refusal.
 
 The only node of a cluster without keys can leave it too, for example after "keyferry init" by
-mistake. Its slots must be active, so that it can list their tokens. The cluster ends, and the node
-starts as a new one, which can restore, join or create a cluster. No token is deleted.`,
+mistake. Its slots must be active, so that the node can check that their tokens are empty. The
+cluster ends, and the node starts as a new one, which can restore, join or create a cluster. No
+token is deleted.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := a.Client().Check(api.LeaveCluster.Operation); err != nil {
@@ -88,9 +91,9 @@ func clusterStay(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stay",
 		Short: "Continue with the nodes that were left behind, if the wrong node was forced to continue",
-		Long: `Use this if the wrong node was forced to continue without the others. Run it on each node that
-was left behind: they then continue together. Remove the node that was forced, with "keyferry
-nodes remove". What was changed there since then is lost.`,
+		Long: `Use this if the wrong node was forced to continue without the others. Run it on each node that was
+left behind: they then continue together. Then remove the node that was forced, with "keyferry nodes
+remove". The changes that were made on that node after the forced recovery are lost.`,
 		Args: cobra.NoArgs,
 		RunE: a.Saying("This node continues with the nodes that were left behind.", base.Call(a, api.StayInCluster, nil, nil)),
 	}

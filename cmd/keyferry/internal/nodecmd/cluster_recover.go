@@ -20,13 +20,13 @@ func clusterRecover(a *base.App) *cobra.Command {
 		Long: `Show what is left of a cluster that has permanently lost its majority: how current the data of
 each node is, and which keys are not on this node.
 
---force makes this node continue without the others. They are left behind: a node that comes
-back is refused and has to join again. Make sure first that the others are off. Otherwise there
-may be two clusters.
+--force makes this node continue without the others. They are left behind: a node that comes back is
+refused and has to join again. Make sure first that the others are off. Otherwise there may be two
+clusters. The recovery also closes all clients, and ends all API tokens.
 
-The command asks for a sentence that names the nodes, on the terminal or as a line of standard
-input. If a policy requires approvals to remove a node, as many people first have to log in to
-WebConf on this node and agree on the page "Recover from a lost majority". More in
+To confirm --force, you type a sentence that names the nodes, on the terminal or as a line of
+standard input. If a policy requires approvals to remove a node, as many people first have to log in
+to WebConf on this node and agree on the page "Recover from a lost majority". More in
 docs/guides/lost-quorum.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -67,7 +67,7 @@ docs/guides/lost-quorum.md.`,
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "continue with this node, without the others")
-	c.Flags().BoolVar(&behind, "behind", false, "also if another node that is online has newer data, which may be lost")
+	c.Flags().BoolVar(&behind, "behind", false, "with --force: continue even if another node that is online has newer data, which may be lost")
 	return c
 }
 

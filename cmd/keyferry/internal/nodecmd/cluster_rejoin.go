@@ -15,13 +15,14 @@ func clusterRejoin(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rejoin",
 		Short: "Replace this node's data with that of the other nodes, if it differs",
-		Long: `Give up this node's data of the cluster, if it differs from that of other nodes. The command
-first shows what only this side has. The node saves its audit log in a signed file, and takes
-the data of the others when its daemon restarts.
+		Long: `Give up this node's data of the cluster, if it differs from that of other nodes. The command first
+shows the changes and keys that the other nodes lack. The node saves its audit log in a signed file,
+and takes the data of the others when its daemon restarts.
 
-Its tokens stay as they are, and their keys are then copied as usual. Other changes, such as a
-removed account, must be repeated. If you give up the data of several nodes, run this on all of
-them before you restart any. More in docs/guides/machines.md.`,
+The node's tokens stay as they are, and their keys are then copied as usual. The other changes that
+it gives up, such as the removal of an account, are lost until you repeat them. If you give up the
+data of several nodes, run this on all of them before you restart any. More in
+docs/guides/machines.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			found, err := api.CompareNodes.Call(c.Context(), a.Client(), api.None{})

@@ -59,8 +59,8 @@ func clusterSet(a *base.App) *cobra.Command {
 		Long: `Change settings that apply to all nodes. Settings that you do not name stay as they are. An
 empty VALUE ("") restores the default.
 
-  clock_limit      how far clocks may differ before no certificates are issued: 1s to 5m, or a
-                   number of seconds
+  clock_limit      how far a node's clock may differ before that node cannot join, or get an
+                   identity certificate: 1s to 5m, or a number of seconds
   session_idle     inactivity after which people are logged out of WebConf: 1m to 8h, or a
                    number of minutes
   package_life     how long a package can be imported: 1h to 2160h, or a number of hours

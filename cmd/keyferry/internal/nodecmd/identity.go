@@ -12,8 +12,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const identLong = `Manage the owner key and the identity keys of HSMs. The owner key certifies the identity
-key of each HSM. A device is an HSM with its admin token.
+const identLong = `Manage the owner key and the identity keys of HSMs. The owner key certifies the identity key of each
+HSM. A device is an HSM with its admin token. The certificate store is the directory that you name
+with --store.
 
 Without --module, the devices are the nodes of the cluster. With --module, they are the admin
 tokens of a PKCS#11 module, certificates are stored in the directory --store, and neither a

@@ -16,8 +16,8 @@ func identInitToken(a *base.App, f *identFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "init-token",
 		Short: "Create an admin token in an empty slot of the module",
-		Long: `Create an admin token in an empty slot of the module, and choose its authentication code. Keep
-the code safe: nobody can reset it, and without it the owner key and the identity are lost.`,
+		Long: `Create an admin token in an empty PKCS#11 slot of the module, and choose its authentication code.
+Keep the code safe: nobody can reset it, and without it the owner key and the identity are lost.`,
 		Args: cobra.NoArgs,
 		RunE: ident(a, f, needModule, func(ctx context.Context, t *identTool, _ []string) error {
 			if n := len(t.devices); n > 0 {
@@ -115,8 +115,8 @@ func identGenKey(a *base.App, f *identFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "gen-key CA DEVICES",
 		Short: "Create identity keys, certified by the owner key on one of the devices",
-		Long: `Create an identity key on each device, and certify it with the owner key on device CA. If the
-owner certificate is pending, include CA in the devices: it certifies itself first.`,
+		Long: `Create an identity key on each device, and certify it with the owner key on device CA. If the owner
+certificate is pending, include CA in DEVICES: the owner key then certifies its own device first.`,
 		Args: cobra.ExactArgs(2),
 		RunE: identCA(a, f, func(ctx context.Context, t *identTool, ca *identity.Device, rest []string) error {
 			devices, err := t.chooseNamed(rest[0], name)

@@ -25,7 +25,8 @@ func identGenCSR(a *base.App, f *identFlags) *cobra.Command {
 		Long: `Create an identity key on each device, and a certificate request for it in the certificate store
 (SERIAL.csr, PKCS #10). The key is pending until you store its certificate with "store-identity".
 Until then the device keeps its current identity. If you run the command again, it uses the same
-key. The owner's administrator has to compare the SHA-256 of the key.
+key. Before signing, the person who has the owner key must compare the key's SHA-256 with the one
+that this command prints.
 
 Without --module, the request is for the node of this daemon. If the node does not belong to a
 cluster yet, use the certificate with "keyferry init" or "keyferry join", otherwise with

@@ -15,9 +15,9 @@ func identRenew(a *base.App, f *identFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew the identity certificate of this node, or replace its identity key",
-		Long: `Renew the identity certificate of this node. The key stays the same, so packages, receipts and
-trust stay valid. --new-key also replaces the key: what the old one has signed stays valid, and
-it is destroyed at the end.
+		Long: `Renew the identity certificate of this node. The key stays the same, so packages, receipts and trust
+stay valid. --new-key also replaces the key: the old key is then destroyed, but what it has signed
+stays valid.
 
 If the owner key is not on a node, run "keyferry identity gen-csr" on this node first (with
 --new-key for a new key), have the request signed, and give the certificate with --identity.`,
@@ -70,13 +70,13 @@ that is not on a node.
 A new owner key on a node certifies all nodes automatically. Otherwise run "keyferry identity
 gen-csr" on each node, have the request signed, and run "keyferry identity renew --identity FILE".
 
-Both owners are valid until the last node is certified. Until then no node can join, and no
-identity key can be replaced. You cannot cancel, but you can run the command again for another
-owner. Remove nodes that will never be back. The old owner key is destroyed if it is on a node.
-Import the new owner.pem in browsers and programs.
+Both owners are valid until the last node is certified. Until then no node can join, and no identity
+key can be replaced. You cannot cancel, but you can run the command again for another owner. The
+replacement waits for every node, so remove those that will never be back. The old owner key is
+destroyed if it is on a node. Import the new owner.pem in browsers and programs.
 
-If the cluster has a recovery code, enter it afterwards with "keyferry backup code --again".
-Automatic backups wait for that, because the code must vouch for the new owner.`,
+If the cluster has a recovery code, enter it with "keyferry backup code --again" once the last node
+is certified. Automatic backups wait for that, because the code must vouch for the new owner.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ReplaceOwner, func(*cobra.Command, []string) (q api.ReplaceOwnerRequest, err error) {
 			if q.Owner, err = chainText(file); err != nil {

@@ -17,9 +17,9 @@ func identStorePOC(a *base.App, f *identFlags) *cobra.Command {
 		Use:     "store-owner FILE DEVICES",
 		Aliases: []string{"store-poc"},
 		Short:   "Store an owner certificate on devices",
-		Long: `Store an owner certificate on devices and in the certificate store. They then accept identity
-certificates of this owner only. Compare its SHA-256 with the one on the owner's machine: all
-trust depends on it.`,
+		Long: `Store an owner certificate on devices and in the certificate store. The devices then accept identity
+certificates of this owner only. Compare the certificate's SHA-256 with the one on the owner's
+machine: all trust depends on it.`,
 		Args: cobra.ExactArgs(2),
 		RunE: ident(a, f, needModule|needStore, func(ctx context.Context, t *identTool, args []string) error {
 			poc, err := identity.ReadOwner(args[0])

@@ -80,9 +80,10 @@ func identTrust(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "trust TRUSTED [TRUSTING]",
 		Short: "Let nodes accept packages from other nodes",
-		Long: `Let the nodes in --on accept packages with keys from the nodes TRUSTED. The argument TRUSTING is the
-same as --on. Name nodes by number, name or sn:SERIAL, several separated by commas, or "all". Trust
-goes one way. With "keyferry identity trust all --on all", all nodes trust each other.`,
+		Long: `Let the nodes in --on accept packages with keys, and forwarded requests, from the nodes TRUSTED. The
+argument TRUSTING is the same as --on. Name nodes by number, name or sn:SERIAL, several separated by
+commas, or "all". Trust goes one way. With "keyferry identity trust all --on all", all nodes trust
+each other.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			edges, err := edges(c.Context(), a, trustingNodes(c, args[len(args)-1]), args[0])
 			if err != nil {
@@ -122,9 +123,10 @@ func identRemove(a *base.App, f *identFlags) *cobra.Command {
 		Use:     "distrust [TRUSTING] TRUSTED",
 		Aliases: []string{"remove"},
 		Short:   "Stop nodes from accepting packages from other nodes",
-		Long: `Stop the nodes in --on from accepting packages from the nodes TRUSTED. The argument TRUSTING is the
-same as --on. Name nodes by number, name or sn:SERIAL, several separated by commas, or "all". Pending
-packages are refused, and running imports stop. Keys that were copied earlier stay.`,
+		Long: `Stop the nodes in --on from accepting packages and forwarded requests from the nodes TRUSTED. The
+argument TRUSTING is the same as --on. Name nodes by number, name or sn:SERIAL, several separated by
+commas, or "all". Pending packages are refused, and running imports stop. Keys that were copied
+earlier stay.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			edges, err := edges(c.Context(), a, trustingNodes(c, args[0]), args[len(args)-1])
 			if err != nil {

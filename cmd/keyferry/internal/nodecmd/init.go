@@ -15,18 +15,19 @@ func InitCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a new cluster on this node",
-		Long: `Create a new cluster, with this node as its first. The node's HSM gets the owner key of the
-cluster and the identity key of the node. If you keep the owner key elsewhere, give the
-certificates that it issued with --owner and --identity (see "keyferry identity gen-csr"); each
-node that joins then needs its own.
+		Long: `Create a new cluster, with this node as its first. The node's HSM gets the owner key of the cluster
+and the identity key of the node. If you keep the owner key elsewhere, give the certificates that it
+issued with --owner and --identity (see "keyferry identity gen-csr"); each node that joins then
+needs its own certificate from that owner.
 
-The keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
-create one there and name it with --admin-token. The command asks for its authentication code.
+These keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
+create one there and name it with --admin-token. The command then asks for that token's
+authentication code.
 
 --offline declares the cluster an offline machine for a root CA: see "keyferry cluster settings".
 
-The command prints a setup code for creating the first administrator in WebConf, and the
-fingerprint that the browser should show. After an interruption, run it again.`,
+The command prints a setup code for creating the first administrator in WebConf, and the fingerprint
+that the browser should show. After an interruption, run the command again.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
 			id, err := under.read(a)

@@ -19,12 +19,15 @@ func JoinCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join",
 		Short: "Join a cluster with this new node",
-		Long: `Join a cluster with this new node. First run "keyferry nodes invite" on a node of the cluster.
-It prints the invitation that this command asks for. With --address and --fingerprint, it asks only
-for the invitation code, which is short enough to type.
+		Long: `Join a cluster with this new node. First run "keyferry nodes invite" on a node of the cluster. It
+prints the invitation that this command asks for. With --address and --fingerprint, this command
+asks only for the invitation code, which is short enough to type.
 
-If the owner key of the cluster is not on one of its nodes, give the certificates that it
-issued with --owner and --identity (see "keyferry identity gen-csr").`,
+If the owner key of the cluster is not on one of its nodes, give the certificates that it issued
+with --owner and --identity (see "keyferry identity gen-csr").
+
+A node gets keys only in slots in which it has a token. So after joining, run "keyferry slots create
+--all".`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return base.UsageError("other users can see arguments: run \"keyferry join\" without any, and paste the invitation when it asks")

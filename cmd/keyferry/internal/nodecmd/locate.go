@@ -10,9 +10,9 @@ func nodeLocate(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "locate NODE HOST:PORT",
 		Short: "Tell this node the new address of another, after all nodes have moved",
-		Long: `Tell this node the new peer address of another node, which must be running there. This needs no
-majority. After all nodes have moved, run it on one of them for each of the others. They then
-find each other, and the cluster records all addresses.
+		Long: `Tell this node the new address at which another node listens for nodes. That node must be running.
+This needs no majority. After all nodes have moved, run it on one of them for each of the others.
+They then find each other, and the cluster records all addresses.
 
 A single node that moves is found automatically. More in docs/guides/machines.md.`,
 		Args: cobra.ExactArgs(2),

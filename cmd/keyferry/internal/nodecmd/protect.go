@@ -13,21 +13,21 @@ func ProtectCommand(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "protect file|passphrase|tpm",
 		Short: "Choose what protects the authentication codes that this node stores",
-		Long: `Choose what protects the node key. It encrypts the authentication codes of generated slots and of the
-admin token, and the TLS key.
+		Long: `Choose what protects the node key. That key encrypts the node's TLS key and the authentication codes
+that the node stores: those of generated and stored slots, and that of the admin token.
 
   file        the key is stored in a file (default). The node starts automatically. Anyone who
               has the disk has the codes.
   passphrase  asks for a passphrase. After each start the node stays sealed until somebody runs
-              "keyferry unseal", or reads it from passphrase_file in the section [seal] of its
-              configuration.
+              "keyferry unseal". If its configuration has passphrase_file in the section [seal],
+              the node reads the passphrase from that file instead.
   tpm         the TPM 2.0 named in the section [seal] protects the key. The node starts
               automatically, and the disk alone does not reveal the codes. If the TPM is cleared
-              or replaced, they are lost.
+              or replaced, the stored codes are lost.
 
-The key itself does not change, and a crash in the middle does no harm. Older copies of the data
-directory can still be opened as before. To change the passphrase, run "keyferry protect
-passphrase" again.`,
+The node key itself does not change, and a crash during the command does no harm. So an older copy
+of node.key, as in a snapshot, still opens the stored codes with its earlier protection. To change
+the passphrase, run "keyferry protect passphrase" again.`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
 			if q.By = args[0]; q.By == fsm.ByPassphrase {

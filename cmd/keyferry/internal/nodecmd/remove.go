@@ -11,24 +11,24 @@ func nodeRemove(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove another node from the cluster",
-		Long: `Remove another node from the cluster. It loses its vote, gets no more keys or changes, and
-people can change nothing on it. Its HSM is not changed. If it has the only owner key, no node can
-join any more.
+		Long: `Remove another node from the cluster. It loses its vote, gets no more keys or changes, and people
+can change nothing on it. Its HSM is not changed, and keeps its keys. If the node has the only owner
+key, no node can join until you run "keyferry identity replace-owner".
 
-If a key would have no copy and no backup, a script is refused, also with --yes. It repeats the
-command with --accept-loss and the ID from the refusal.
+If a key would have no copy and no backup, the command is refused in a script, even with --yes. To
+go on, repeat the command with --accept-loss and the ID from the refusal.
 
 To bring the node back, run "keyferry cluster leave" on it, restart its daemon, and let it join
 again.
 
-If custodians share authentication codes of its tokens, nobody can activate those any more, unless
-the node joins again with its data. A script confirms that with --give-up.
+If custodians share authentication codes of the node's tokens, nobody can activate those tokens any
+more, unless the node joins again with its data. In a script, confirm that with --give-up.
 
-Use --stolen if the node is compromised. Its identity keys and tokens can never join again.
-Packages from it and for it, and all open invitations, are withdrawn. All API tokens are revoked.
-All client secrets and enrollment codes end.
-"keyferry nodes stolen" lists the keys that it had, until you have dealt with them. This cannot be undone,
-and no loss stops it. It also works for a node that a forced recovery has left behind.`,
+Use --stolen if the node is compromised. Its identity keys and tokens can never join again. Packages
+from it and for it, and all open invitations, are withdrawn. All API tokens are revoked. All client
+secrets and enrollment codes end. "keyferry nodes stolen" lists the keys that it had, until you have
+dealt with them. --stolen cannot be undone, and removes the node even if keys are lost with it. It
+also works for a node that a forced recovery has left behind.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp}

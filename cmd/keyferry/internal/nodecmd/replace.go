@@ -11,9 +11,9 @@ func nodeReplace(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "replace NODE",
 		Short: "Replace a broken node by a new machine with the same name",
-		Long: `Replace a broken node: remove it from the cluster, and invite a new machine with the same name.
-If a key would have no copy and no backup, a script is refused, also with --yes. It repeats the
-command with --accept-loss and the ID from the refusal.
+		Long: `Replace a broken node: remove it from the cluster, and invite a new machine with the same name. If a
+key would have no copy and no backup, the command is refused in a script, even with --yes. To go on,
+repeat the command with --accept-loss and the ID from the refusal.
 
 Then let the new machine join and create its slots. Keys are copied there as each slot
 synchronizes them.`,

@@ -18,10 +18,10 @@ func nodeStolen(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "stolen",
 		Short: "List the keys of stolen nodes, and mark those that you have dealt with",
-		Long: `List the keys of stolen nodes until you have dealt with them: replaced or revoked them, or they
-are no longer needed. --settle NODE marks all keys of a node, with --key LABEL only one. Both also
-take the record and the name that -o json prints. To declare a node stolen, run "keyferry nodes
-remove NODE --stolen".`,
+		Long: `List the keys of stolen nodes until you mark them as dealt with. Mark a key when you have replaced
+or revoked it, or no longer need it. --settle NODE marks all keys of a node, or with --key LABEL
+only one. If a name is ambiguous, give instead the node's record or the key's name that -o json
+prints. To declare a node stolen, run "keyferry nodes remove NODE --stolen".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {

@@ -15,9 +15,9 @@ func UnsealCommand(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unseal",
 		Short: "Unseal this node after a start",
-		Long: `Unseal this node after a start, with the passphrase of its node key. It then rejoins the cluster
-and activates its generated slots. If a TPM protects the key, no passphrase is needed: the node asks
-the TPM again.`,
+		Long: `Unseal this node after a start, with the passphrase of its node key. The node then takes part in the
+cluster again, and activates its generated and stored slots. If a TPM protects the key, no
+passphrase is needed: the node asks the TPM again.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.Unseal, func(c *cobra.Command, _ []string) (q api.UnsealRequest, err error) {
 			s, err := api.GetStatus.Call(c.Context(), a.Client(), api.None{})

@@ -10,9 +10,9 @@ func nodeVote(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "vote NODE on|off",
 		Short: "Allow or deny a node a vote",
-		Long: `Allow or deny a node a vote. Each change needs more than half of the votes. The cluster assigns
-1, 2, 3 or 5 votes automatically. A node that is offline for ten minutes loses its vote if
-another can take it.
+		Long: `Allow or deny a node a vote. Each change to the cluster needs more than half of the votes. The
+cluster assigns 1, 2, 3 or 5 votes automatically. A node that is offline for ten minutes loses its
+vote if another can take it.
 
 Remove the vote of a node if the cluster should not wait for it: a distant node, or one of two
 nodes before you switch it off, so that the other can continue alone. The node keeps its keys,

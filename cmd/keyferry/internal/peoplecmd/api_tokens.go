@@ -62,7 +62,8 @@ func tokenCreate(a *base.App) *cobra.Command {
 account has an authenticator app, an authenticator code. To log in with a passkey or certificate, use WebConf.
 
 The secret is printed once, alone on standard output, or written to --file. If a policy requires
-approval, the command fails after that, and the secret works once the request is approved.`,
+approval, you still get the secret, but the exit status is 1. Keep the secret: it works once the
+request is approved.`,
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.Requires(api.CreateToken.Operation),
 		RunE: func(c *cobra.Command, args []string) (err error) {
@@ -205,8 +206,9 @@ func tokenRevoke(a *base.App) *cobra.Command {
 		Use:     "remove API-TOKEN",
 		Aliases: []string{"revoke"},
 		Short:   "Revoke an API token on all nodes, and remove it",
-		Long:    `Revoke an API token on all nodes. Its name is enough if only one API token has it.`,
-		Args:    cobra.ExactArgs(1),
+		Long: `Revoke an API token on all nodes. Give its ID, or its name if no other API token has that name. A node
+that is cut off from the majority accepts the API token until that node is back.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := tokenID(c.Context(), a, args[0])
 			if err != nil {

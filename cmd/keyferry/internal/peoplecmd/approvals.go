@@ -20,8 +20,12 @@ func ApprovalsCommand(a *base.App) *cobra.Command {
 		Use:   "approvals",
 		Short: "List requests for approval; show and withdraw them",
 		Long: `An action waits until other people have approved it if a policy requires that, or if it widens
-access to keys in a way that only security officers decide. The request is created when you try
-the action. People approve in WebConf; this is not possible on the command line.`,
+access to keys in a way that only security officers decide. The request is created when you try the
+action. People approve in WebConf; this is not possible on the command line. Some actions do not
+start automatically after the last approval: the list then tells you to run your command again.
+
+A request from the command line of a node needs one approval more than the policy says, because the
+person there may also have an account that can approve.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListApprovals, nil, approvalsTable),
 	}

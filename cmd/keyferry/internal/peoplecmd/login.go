@@ -56,8 +56,9 @@ func personUnlock(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unlock ACCOUNT",
 		Short: "Unlock an account after too many wrong passwords",
-		Long: `Unlock an account on all nodes. After ten wrong passwords in a row, a node refuses passwords for
-an hour. First ask the person whether the attempts were theirs: if not, somebody is guessing.`,
+		Long: `Unlock an account on all nodes. After ten wrong passwords in a row, a node refuses that account's
+password for an hour. First ask the person whether the attempts were theirs: if not, somebody is
+guessing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.Saying("The account {} is unlocked.", base.Call(a, api.UnlockPerson, base.FromArgs(personRef), nil)),
 	}
@@ -101,8 +102,9 @@ func personFactors(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "factors ACCOUNT [--remove totp|passkey|certificate [--id ID]]",
 		Short: "List how a person can log in; remove lost devices",
-		Long: `List how a person can log in, in addition to the password. Use --remove if the person has lost
-the device. Without an authenticator app, the password alone is enough.`,
+		Long: `List how a person can log in, in addition to the password. Use --remove if the person has lost the
+device. If the account has no authenticator app, its password alone is enough to log in, unless the
+cluster setting require_passkey is on.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if id != "" && factor == "" {

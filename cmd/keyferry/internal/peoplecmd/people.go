@@ -17,14 +17,16 @@ func PeopleCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "people",
 		Short: "List people; create and remove their accounts, change roles, reset passwords",
-		Long: `Each person has one account for WebConf on all nodes. Roles say what they may do:
+		Long: `Each person has one account for WebConf on all nodes. Every role can view everything, except that
+an isolated slot is hidden from all but security officers, auditors and those whose role names it.
+Roles say what else a person may do:
 
   security-officer  manage people, roles, policies, nodes and trust; decide who has the
-                    authentication code of a slot
+                    authentication code of a slot; allow keys to be exported; export the audit log
   crypto-officer    manage slots, keys, packages and applications
-  crypto-user       activate slots, restart applications
-  auditor           view everything, export the audit log
-  backup-operator   view everything, create, verify and download backups, but not restore them
+  crypto-user       activate and deactivate slots, restart applications
+  auditor           export the audit log
+  backup-operator   create, verify and download backups, but not restore them
 
 crypto-officer and crypto-user can be limited to some slots: crypto-user=payments,tls`,
 		Args: cobra.NoArgs,
@@ -33,7 +35,7 @@ crypto-officer and crypto-user can be limited to some slots: crypto-user=payment
 	c.AddCommand(
 		&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: base.Call(a, api.ListPeople, nil, peopleTable)},
 		personShow(a), personAdd(a), personRoles(a),
-		personSet(a, "disable", "Disable an account, and end its sessions", true),
+		personSet(a, "disable", "Disable an account, and end its sessions and API tokens", true),
 		personSet(a, "enable", "Enable an account again", false),
 		personPassword(a), personChangePassword(a), personRemove(a), personSessions(a), personUnlock(a), personFactors(a), personCertificate(a))
 	return c
@@ -157,6 +159,7 @@ func personRoles(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
+		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.Saying("The roles of {} are set.",
 			base.Call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
@@ -184,8 +187,9 @@ func personPassword(a *base.App) *cobra.Command {
 		Use:     "reset-password ACCOUNT",
 		Aliases: []string{"password"},
 		Short:   "Set a temporary password, and print it",
-		Long: `Set a temporary password. The current password, the authenticator app and all sessions end. The
-temporary one can only be used to choose a new password.`,
+		Long: `Set a temporary password, and print it. The current password, all sessions and all API tokens of the
+account end, and the person has to set up their authenticator app again. The temporary password can
+only be used to choose a new password.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			password, err := api.ResetPassword.Call(c.Context(), a.Client(), personRef(args))

@@ -27,12 +27,13 @@ func PoliciesCommand(a *base.App) *cobra.Command {
 
 func policiesHelp() string {
 	var help strings.Builder
-	help.WriteString("A policy says how many other people must approve a kind of action. A set gives many actions one at once:\n\n")
+	help.WriteString("A policy says how many other people must approve a kind of action. A set of policies gives\n" +
+		"many actions a policy in one step. These are the sets:\n\n")
 	for _, set := range fsm.PolicySets() {
-		fmt.Fprintf(&help, "   %-18s %s\n", set.Name, set.Title)
+		fmt.Fprintf(&help, "  %-18s %s\n", set.Name, set.Title)
 	}
 
-	help.WriteString("\nThese actions can have a policy. Those with 2 are in the set " + fsm.TwoPerson + ":\n\n")
+	help.WriteString("\nThese actions can have a policy. Those marked 2 are in the set " + fsm.TwoPerson + ":\n\n")
 	for _, p := range fsm.PolicyActs() {
 		inSet, ofSlots := " ", " "
 		if slices.Contains(fsm.PolicySets()[0].Acts(""), p.Act) {
@@ -41,12 +42,13 @@ func policiesHelp() string {
 		if slices.Contains(fsm.SlotPolicyActs(), p) {
 			ofSlots = "*"
 		}
-		fmt.Fprintf(&help, "%s%s %-18s %s\n", inSet, ofSlots, p.Act, p.Words)
+		fmt.Fprintf(&help, "  %s%s %-18s %s\n", inSet, ofSlots, p.Act, p.Words)
 	}
 
-	return help.String() + "\nChanging or removing a policy needs the approvals that it requires itself.\n\n" +
-		"With --slot, a slot has its own policies on the actions with *. They add to those of the cluster, and\n" +
-		"are approved by the crypto officers whose role names the slot."
+	return help.String() + "\nChanging or removing a policy needs the approvals that this policy requires, and those of any\n" +
+		"policy on the action policy.set.\n\n" +
+		"With --slot, a slot has its own policies on the actions marked *. These policies apply in addition\n" +
+		"to those of the cluster. Their approvers are the crypto officers whose role names the slot."
 }
 
 // orOfSlot makes a command run ofSlot instead if it has the flag --slot, also with an empty value: that must not change the cluster's policy.
@@ -119,8 +121,11 @@ func policySet(a *base.App) *cobra.Command {
 		Aliases: []string{"create"},
 		Short:   "Switch on the two-person rule, or set how many people must approve one action",
 		Long: `ACTION is one action, or a set of policies: "keyferry policies --help" lists both. The set
-two-person requires a second person for everything that gives away or destroys a key. It leaves
-existing policies as they are.`,
+two-person requires a second person for each action in Keyferry that gives away or destroys a key. A
+set leaves existing policies as they are.
+
+To switch a set on, the cluster needs two security officers. Have three: if one of only two can no
+longer log in, nobody can reset that password or switch the set off.`,
 		Args: actionOrSet,
 		RunE: base.Call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
 			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role, Version: policyVersion(c)}
@@ -130,8 +135,8 @@ existing policies as they are.`,
 			return q, nil
 		}, nil),
 	}
-	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester, 1 to 10; required for an action")
-	c.Flags().StringVar(&role, "role", fsm.SecurityOfficer, "`role` that they must have")
+	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester who must approve, 1 to 10; required unless ACTION is a set")
+	c.Flags().StringVar(&role, "role", fsm.SecurityOfficer, "`role` that the approvers must have")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
