@@ -135,12 +135,12 @@ func (k Key) component() cdx.Component {
 
 func (c Certificate) component() cdx.Component {
 	fields := &cdx.CertificateProperties{SubjectName: c.Subject, IssuerName: c.Issuer, NotValidAfter: timestamp(c.NotAfter), CertificateFormat: "X.509"}
-	ref := reference("certificate", c.Slot, c.SignedBy, c.Serial)
+	ref := reference("certificate", c.Slot, c.SignedBy, c.Serial, timestamp(c.NotAfter))
 	switch {
 	case c.Key != "":
 		fields.SubjectPublicKeyRef = cdx.BOMReference(keyRef(c.Slot, c.Key))
 		ref = reference("certificate", c.Slot, c.Key, cmp.Or(c.SHA256, c.State))
-	case c.SHA256 != "":
+	case c.SHA256 != "" && c.SignedBy == "": // a CA forgets the digests of older certificates, and the reference must not change then
 		ref = reference("certificate", c.Slot, c.SHA256)
 	}
 
