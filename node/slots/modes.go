@@ -78,7 +78,11 @@ type SameModeError struct {
 }
 
 func (e SameModeError) Error() string {
-	return fmt.Sprintf("slot %q is already in %s mode", e.Slot, ModeName(e.Mode))
+	text := fmt.Sprintf("slot %q is already in %s mode", e.Slot, ModeName(e.Mode))
+	if e.Mode == fsm.Generated {
+		text += `; if another program has changed its code, run "keyferry slots check-code" first`
+	}
+	return text
 }
 
 // SetMode changes who holds the code of a slot. The token checks old, the current code, once.
