@@ -90,7 +90,7 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 	}
 
 	c.local = known
-	c.later = g.trySteps(c.After, steps, actor)
+	c.later = g.trySteps(c.Before.Whole(), c.After, steps, actor)
 	r := c.run()
 	if g.DryRun || (r.Asks() && r.Digest != g.Seen) {
 		return acts.Refusing(stopped{r}) // as a refusal, so that no caller records it as a failure
@@ -108,14 +108,20 @@ func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison,
 }
 
 // trySteps previews commands, each on the result of the one before. It leaves out those that the cluster would refuse, such as a repetition
-// of the first command.
-func (g Gate) trySteps(s *fsm.State, steps []fsm.Command, actor fsm.Actor) (list []comparison) {
+// of the first command. before is the state before the request, and s the one after its first command.
+func (g Gate) trySteps(before, s *fsm.State, steps []fsm.Command, actor fsm.Actor) (list []comparison) {
 	for _, cmd := range steps {
 		c, err := g.try(s, cmd, actor)
-		if err == nil {
-			list = append(list, c)
-			s = c.After
+		if err != nil {
+			continue
 		}
+
+		if c.Waits { // an act may be announced and also be the first command, whose preview has used up the approval
+			fresh, _ := g.try(before, cmd, actor)
+			c.Waits = !fresh.Approved
+		}
+		list = append(list, c)
+		s = c.After
 	}
 	return list
 }
