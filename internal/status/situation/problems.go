@@ -56,7 +56,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
-	(*Situation).orderProblems,
+	(*Situation).orderProblems, (*Situation).formerKeyProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
 	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).approvedRevocationProblems,
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
