@@ -37,6 +37,7 @@ type Leaving struct {
 
 	Refused    bool `json:"code_refused,omitempty"`       // the token has refused its generated code, and may be locked
 	Incomplete bool `json:"listing_incomplete,omitempty"` // the HSM does not list all objects, so the token may have more keys
+	NoToken    bool `json:"no_token,omitempty"`           // the HSM did not show the token at the last attempt, so it may be deleted already
 
 	Same    []string `json:"same_token,omitempty"`    // other nodes that see the token and continue to use it
 	Offline []string `json:"offline_nodes,omitempty"` // nodes whose copies do not count
@@ -130,6 +131,7 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 	}
 
 	l.Incomplete = state.Keys[rec.Slot][me].Incomplete
+	l.NoToken = slot.Seats[me].NoToken
 	same := coverage.SameTokens(slot)
 	l.Same = same.Others(me)
 	l.Remembered = rememberedOf(state, me, slot)
@@ -266,6 +268,8 @@ func Unconfirmed(removals ...Leaving) error {
 func (l Leaving) WayBack() string {
 	text := "Anyone who knows its authentication code can use it in a slot again."
 	switch {
+	case l.NoToken && l.Keeps:
+		text = fmt.Sprintf("In case it comes back, %s still stores its authentication code.", l.Node)
 	case l.Keeps && l.Refused:
 		text = fmt.Sprintf("%s still stores the code that the token has refused: "+
 			"if the token was only locked, unlock it and create slot %s again.", l.Node, l.Slot)
@@ -278,6 +282,9 @@ func (l Leaving) WayBack() string {
 	if len(l.Same) > 0 {
 		return text + " " + coverage.SeeWord(l.Same,
 			"sees the same token and still uses it: do not delete it.", "see the same token and still use it: do not delete it.")
+	}
+	if l.NoToken {
+		return "The HSM did not show this token. " + text
 	}
 	if l.Incomplete {
 		return text + " Do not delete it: it may have further keys, which its HSM does not list."
