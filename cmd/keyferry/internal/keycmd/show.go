@@ -83,7 +83,9 @@ func keyCustodyRows(d api.GetKeyResponse, row func(...any)) {
 func keyRiskRows(d api.GetKeyResponse, row func(...any)) {
 	for _, token := range d.LastCopies() {
 		with := token[0]
-		if len(token) > 1 {
+		if alike := d.LookalikeWords(); alike != "" {
+			with = "one HSM, as far as Keyferry can tell: " + alike
+		} else if len(token) > 1 {
 			with = "the token that " + strings.Join(token, " and ") + " see"
 		}
 		row("Only copy", "lost with "+with)
