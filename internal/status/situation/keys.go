@@ -213,7 +213,7 @@ func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 			known = append(known, choice.Word)
 		}
 	}
-	return KeyFilter{}, &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("coverage cannot show %q; there are %s", show, words.And(known))}
+	return KeyFilter{}, &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("the list of keys cannot show %q: choose one of %s", show, strings.Join(known, ", "))}
 }
 
 // Values of KeyFilter.Show that are not a single presence.

@@ -93,7 +93,7 @@ func releaseKeys(c *base.Call) error {
 
 func restoreKeys(c *base.Call) error {
 	return decideWaiting(c, "restore", func(w keysync.Waiting) []keysync.WaitingKey { return w.Removed }, c.Member.Sync.Restore, func(d keysync.Decided) string {
-		return fmt.Sprintf("%s in slot %s restored for %s.", words.Plural(d.Keys, "key"), d.Slot, words.And(d.Nodes))
+		return fmt.Sprintf("%s in slot %s can now be copied back to %s.", words.Plural(d.Keys, "key"), d.Slot, words.And(d.Nodes))
 	})
 }
 

@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
+
+// showChoices has the values of --show.
+var showChoices = []string{"gaps", "alone", "stuck", "accepted", "certificates-differ", "present", "incomplete", "missing", "differs", "not-extractable",
+	"slot-closed", "removed", "left-out", "unknown", showVanished, showDestroyed}
 
 // CoverageCommand returns "keyferry coverage".
 func CoverageCommand(a *base.App) *cobra.Command {
@@ -47,6 +52,9 @@ also as JSON.`,
 				show = "slot-down" // its name in the API
 			case show == showVanished || show == showDestroyed:
 				return listAbsent(a, c, show, slot)
+			case show != "" && show != "slot-down" && !slices.Contains(showChoices, show): // the node knows only some of the choices
+				return &api.Error{Code: api.Invalid,
+					Message: fmt.Sprintf("the list of keys cannot show %q: choose one of %s", show, strings.Join(showChoices, ", "))}
 			}
 			filtered := show+on+text != ""
 			if certificates && filtered {
@@ -76,8 +84,7 @@ also as JSON.`,
 	c.Flags().BoolVar(&gaps, "gaps", false, "only keys that are not on every node")
 	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
 	c.Flags().StringVar(&show, "show", "", "only keys in this `state`")
-	base.SetChoices(c, "show", "gaps", "alone", "stuck", "accepted", "certificates-differ", "present", "incomplete", "missing", "differs", "not-extractable",
-		"slot-closed", "removed", "left-out", "unknown", showVanished, showDestroyed)
+	base.SetChoices(c, "show", showChoices...)
 	c.Flags().StringVar(&on, "node", "", "only keys on this `node`, or with --show in that state there")
 	c.Flags().StringVar(&text, "text", "", "only keys with this `text` in their label or ID, or at the start of their fingerprint")
 	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")

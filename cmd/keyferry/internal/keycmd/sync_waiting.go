@@ -73,7 +73,7 @@ keys than may be copied at once. They are copied as soon as a node that has them
 }
 
 func syncRestore(a *base.App) *cobra.Command {
-	return deciding(a, api.RestoreRemovedKeys, "restored for", &cobra.Command{
+	return deciding(a, api.RestoreRemovedKeys, "can now be copied back to", &cobra.Command{
 		Use:   "restore SLOT (KEY... | --all)",
 		Short: "Restore keys on nodes where they were removed",
 		Long: `Restore keys on nodes where another program or a person has removed them. Without this they are
@@ -83,7 +83,7 @@ include them.`,
 }
 
 func syncKeep(a *base.App) *cobra.Command {
-	return deciding(a, api.KeepKeys, "kept, and restored on", &cobra.Command{
+	return deciding(a, api.KeepKeys, "kept, to be copied back to", &cobra.Command{
 		Use:   "keep SLOT (KEY... | --all)",
 		Short: "Keep keys that a program has deleted on one node",
 		Long: `Keep keys that a program has deleted on one node, and that the others would delete, too, because
