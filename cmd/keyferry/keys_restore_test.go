@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -50,7 +51,7 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 		says(true, "", command)
 	}
 
-	says(false, "", "keys restore pki root", "root is on node1")
+	says(false, "", "keys restore pki root", "root is on node1", "lost its certificate, --file")
 	says(false, "", "keys restore pki other", "no vanished or destroyed key", "--file")
 	says(false, "", "keys restore pki --all", "no key of slot")
 
@@ -58,6 +59,7 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	destroy("escrowed")
 	says(true, "", "keys list pki --show destroyed", "lost", "escrowed")
 	says(false, "", "keys list mistyped --show vanished", "mistyped")
+	says(false, "", "keys list --show deleted", `cannot show "deleted"`, "slot-closed", "vanished", "destroyed")
 	says(false, "", "keys restore pki lost --destroyed", "no stored backup", "--file")
 	says(false, "", "keys restore pki escrowed", "add --destroyed")
 	says(false, "", "keys restore pki escrowed --destroyed --dry-run", "nobody can recover a key from escrow alone")
@@ -65,7 +67,7 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	newApprover(t, n, "vera")
 	newApprover(t, n, "otto")
 	says(true, "", "policies set escrow.recover --needs 1 --role auditor")
-	says(true, "", "keys restore pki escrowed --destroyed --dry-run", "recovered from escrow", "Nothing was changed")
+	says(true, "", "keys restore pki escrowed --destroyed --dry-run", "recovered from escrow", "waits until other people", "Nothing was changed")
 	says(false, "", "keys restore pki escrowed --destroyed", "recovered from escrow", "approval of 2 people")
 	approveWaiting(n, "vera", "otto")
 	says(true, "", "keys restore pki escrowed --destroyed", "The key escrowed has been recovered")
@@ -81,8 +83,18 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	says(true, "", "backup create")
 	says(true, "", "backup create --file "+file)
 
+	// These get no recovery code, so they must fail before they ask for it.
+	other := filepath.Join(dir, "notes.txt")
+	if err := os.WriteFile(other, []byte(strings.Repeat("no backup\n", 200)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	says(false, "", "backup restore "+other+" --slot pki", "not a backup")
+	says(false, "", "backup restore stored.tar --slot pki --from nas", `no destination for backups with the name "nas"`)
+	says(false, "", "backup restore stored.tar --slot pki", "add --from")
+
 	for _, c := range []struct{ flags, says string }{{"", "from a stored backup"}, {"--file " + file, "root"}} {
 		destroy("root")
+		says(true, code+"\n", "keys restore pki root --destroyed --dry-run "+c.flags, "would be restored", "Who gains access:\n")
 		says(true, code+"\n", "keys restore pki root --destroyed "+c.flags, c.says)
 		n.wait("the key is back", func() bool { return has("root") })
 	}

@@ -51,6 +51,9 @@ type Choice struct {
 	Nodes       []string `json:"nodes,omitempty"`       // for Keep and Copy: the nodes that get it back
 
 	Absent *restore.AbsentKey `json:"-"` // set if that is the key that is meant
+
+	Stranded bool `json:"-"` // none of the nodes that have the key can send it now
+	Present  bool `json:"-"` // no node waits for the key, so at most its certificate is to be restored
 }
 
 // Choose returns the way back for a key.
@@ -166,25 +169,34 @@ func forAbsent(f Facts, k restore.AbsentKey) Choice {
 
 // forHeld explains why a key that nobody has removed is not restored.
 func forHeld(k coverage.KeyCoverage) Choice {
-	why := fmt.Sprintf("A node still has that key: %s is on %s, and no node waits to get it back.", nameOf(k.Key), text.And(k.Holders))
+	c := Choice{Way: None, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint}
 	if inClosedSlot(k) {
-		why = fmt.Sprintf("The slot is closed. When it was last active, the key %s was on %s. Activate the slot to see whether the key is still there.",
-			nameOf(k.Key), text.And(k.Holders))
-		return Choice{Way: None, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint, Why: why}
+		c.Why = fmt.Sprintf("The slot is closed. When it was last active, the key %s was on %s. Activate the slot to see whether the key is still there.",
+			c.Label, text.And(k.Holders))
+		return c
 	}
 
 	var lacking []string
 	for node, p := range k.Nodes {
-		if p.Gap() && k.Reasons[node] != "" {
+		unseen := p == coverage.Unknown && !slices.Contains(k.Holders, node)
+		if (p.Gap() || unseen) && k.Reasons[node] != "" {
 			lacking = append(lacking, node)
 		}
 	}
 
-	if len(lacking) > 0 {
-		node := slices.Min(lacking)
-		why += fmt.Sprintf(" It is not on %s: %s.", node, k.Reasons[node])
+	slices.Sort(lacking)
+
+	c.Why = fmt.Sprintf("A node still has that key: %s is on %s.", c.Label, text.And(k.Holders))
+	switch cause := whyNoSender(k); {
+	case cause != "":
+		c.Stranded = true
+		c.Why += " It cannot be copied now, because " + cause + "."
+	case len(lacking) > 0:
+		c.Why += fmt.Sprintf(" It is not on %s: %s.", lacking[0], k.Reasons[lacking[0]])
+	default:
+		c.Present = true
 	}
-	return Choice{Way: None, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint, Why: why}
+	return c
 }
 
 // inClosedSlot reports whether the slot is closed on each node that had the key.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/wayback"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -23,6 +24,8 @@ type keysRestore struct {
 	slot, file         string
 	to                 []string
 	allKeys, useEscrow bool // --all and --escrow
+
+	byHand bool // people carry the packages of the slot
 }
 
 // KeysRestoreCommand returns "keyferry keys restore".
@@ -40,8 +43,11 @@ func KeysRestoreCommand(a *base.App) *cobra.Command {
   only escrow has it                  it is recovered to this node, once other people have approved:
                                       run the command again then
 
-A key that was destroyed on purpose, or is to be, needs --destroyed or --escrow. After a restore to this node,
-the others get the key as the slot synchronizes keys. To restore whole slots, use "keyferry backup restore".`,
+A key that was destroyed on purpose, or is to be, needs --destroyed or --escrow. If a key has lost only its
+certificate, --file restores that. To restore whole slots, use "keyferry backup restore".
+
+Nodes copy keys to each other in the background, also after a restore to this node. The command does not wait
+for that; "keyferry wait" does.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return r.run(c.Context(), args[0], args[1:]) },
 	}
@@ -79,12 +85,18 @@ func (r *keysRestore) run(ctx context.Context, slot string, names []string) erro
 	if err == nil {
 		err = r.check(choices)
 	}
+	if err == nil && isOnOtherNodes(choices[0]) {
+		r.addDelays(ctx, choices)
+	}
 	if err != nil {
 		return err
 	}
 
 	for _, choice := range choices {
 		r.Note(choice.Why)
+	}
+	if slices.ContainsFunc(choices, func(c wayback.Choice) bool { return c.Stranded }) {
+		r.Note(insteadOfWaiting)
 	}
 
 	switch choices[0].Way {
@@ -129,6 +141,9 @@ func destroyedWords(c wayback.Choice) string {
 	return c.Absent.Why
 }
 
+// insteadOfWaiting is the advice for a key that no node can send now.
+const insteadOfWaiting = `If you cannot wait, restore from a backup: --file takes a file, and "keyferry backup restore --from" a stored backup.`
+
 // otherWays names the flags that may help with a key for which the node has no way.
 func otherWays(c wayback.Choice) string {
 	switch {
@@ -136,6 +151,10 @@ func otherWays(c wayback.Choice) string {
 		return " Name a backup file with --file, or recover the key with --escrow."
 	case c.Absent != nil:
 		return " If a backup file has the key, name it with --file."
+	case c.Stranded:
+		return " " + insteadOfWaiting
+	case c.Present:
+		return " If it has lost its certificate, --file restores that from a backup."
 	}
 	return ""
 }
@@ -143,15 +162,15 @@ func otherWays(c wayback.Choice) string {
 func isOnOtherNodes(c wayback.Choice) bool { return c.Way == wayback.Keep || c.Way == wayback.Copy }
 
 // preview ends a dry run of a way that has no preview of its own.
-func (r *keysRestore) preview(choices []wayback.Choice, consequences string) error {
-	r.Note(consequences)
+func (r *keysRestore) preview(choices []wayback.Choice, consequences review.Review) error {
+	r.NoteReview(consequences)
 	r.Result = choices
 	return r.Say(nil, "Nothing was changed.")
 }
 
 func (r *keysRestore) withdraw(ctx context.Context, c wayback.Choice) error {
 	if r.dryRun {
-		return r.preview([]wayback.Choice{c}, "")
+		return r.preview([]wayback.Choice{c}, review.Review{})
 	}
 
 	d, err := api.WithdrawDestruction.Call(ctx, r.Client(), api.KeyRef{Slot: r.slot, Key: c.Fingerprint})

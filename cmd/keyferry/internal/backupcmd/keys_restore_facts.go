@@ -9,6 +9,8 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/wayback"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
@@ -21,6 +23,7 @@ func (r *keysRestore) choose(ctx context.Context, names []string) ([]wayback.Cho
 	}
 	if len(list) > 0 {
 		waiting = list[0]
+		r.byHand = waiting.Mode == fsm.ByHand
 	}
 
 	if len(names) == 0 {
@@ -44,6 +47,30 @@ func (r *keysRestore) choose(ctx context.Context, names []string) ([]wayback.Cho
 		}
 	}
 	return choices, nil
+}
+
+// addDelays adds to the choices what the copies from other nodes have to wait for. A failure must not keep anybody from stopping a deletion.
+func (r *keysRestore) addDelays(ctx context.Context, choices []wayback.Choice) {
+	q := api.ListKeysRequest{Slot: r.slot}
+	if len(choices) == 1 {
+		q.Text = choices[0].Fingerprint
+	}
+
+	list, err := api.ListKeys.Call(ctx, r.Client(), q)
+	if err != nil {
+		r.Note("Warning: it is not known whether the nodes can copy keys now: " + err.Error())
+	}
+
+	keys := map[string]coverage.KeyCoverage{}
+	for _, k := range list {
+		keys[k.Key.Fingerprint] = k
+	}
+	for i, c := range choices {
+		c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(node string) bool { return !r.wantsAny([]string{node}) })
+		delayed := c.WithDelays(keys[c.Fingerprint])
+		choices[i].Why = delayed.Why
+		choices[i].Stranded = delayed.Stranded
+	}
 }
 
 // chooseFor asks the node what it knows about the keys with a name.

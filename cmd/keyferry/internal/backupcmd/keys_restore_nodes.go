@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/access/review"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/wayback"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -24,10 +25,16 @@ func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choi
 	keep := r.selection(choices, wayback.Keep)
 	copyBack := r.selection(choices, wayback.Copy)
 	if r.dryRun && len(copyBack.Keys) > 0 {
-		return r.preview(choices, base.Consequences(ctx, r.App, api.RestoreRemovedKeys, copyBack))
+		consequences, _ := base.Foresee(ctx, r.App, api.RestoreRemovedKeys, copyBack) // an older node has no dry run
+		return r.preview(choices, consequences)
 	}
 	if r.dryRun {
-		return r.preview(choices, "")
+		return r.preview(choices, review.Review{})
+	}
+
+	copied := "will be copied back to"
+	if r.byHand {
+		copied = "can be in the next package for"
 	}
 
 	all := keysync.Decided{Slot: r.slot}
@@ -35,7 +42,7 @@ func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choi
 		op     api.Op[keysync.Choice, keysync.Decided]
 		choice keysync.Choice
 		done   string
-	}{{api.KeepKeys, keep, "kept, and restored on"}, {api.RestoreRemovedKeys, copyBack, "restored for"}} {
+	}{{api.KeepKeys, keep, "kept, to be copied back to"}, {api.RestoreRemovedKeys, copyBack, copied}} {
 		if len(step.choice.Keys) == 0 {
 			continue
 		}

@@ -2,6 +2,9 @@ package backupcmd
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
@@ -42,6 +45,9 @@ API tokens end.`,
 			}
 			defer from.Close()
 			if keys.selectsKeys() {
+				if err := checkDestination(c.Context(), a, keys.from); err != nil {
+					return err
+				}
 				return restoreKeysFrom(c.Context(), a, from, keys)
 			}
 			if len(people) == 0 && !keys.dryRun {
@@ -106,7 +112,12 @@ func (q *restoreFlags) source(args []string) (base.BackupSource, error) {
 	if q.uploaded {
 		return base.BackupSource{Stored: restore.Uploaded}, nil
 	}
-	return base.LocateBackup(args[0], q.from)
+
+	from, err := base.LocateBackup(args[0], q.from)
+	if errors.Is(err, fs.ErrNotExist) && q.selectsKeys() && filepath.Base(args[0]) == args[0] {
+		err = fmt.Errorf(`%w. For a backup that "keyferry backup list" shows, add --from with its destination`, err)
+	}
+	return from, err
 }
 
 // selectsKeys reports whether keys are to be restored, rather than a cluster.

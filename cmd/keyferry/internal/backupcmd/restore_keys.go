@@ -24,6 +24,10 @@ func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q
 		return err
 	}
 
+	if err := checkBackupFile(from.File); err != nil {
+		return err
+	}
+
 	code, err := a.Secrets("Recovery code")
 	if err != nil {
 		return err
@@ -67,7 +71,8 @@ func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	selected, refused := api.PreviewBackupKeys.Call(ctx, c, q.request(open))
 	if refused == nil {
 		open = selected
-		defer a.Note(base.Consequences(ctx, a, api.RestoreBackupKeys, q.request(open)))
+		consequences, _ := base.Foresee(ctx, a, api.RestoreBackupKeys, q.request(open)) // there is none before the smart cards are read
+		defer a.NoteReview(consequences)
 	}
 
 	if err := a.Print(open, func(row func(...any)) {
@@ -115,7 +120,10 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	}
 
 	if err := a.Print(reports, func(row func(...any)) {
-		for _, r := range reports {
+		for i, r := range reports {
+			if i > 0 {
+				row("")
+			}
 			row("Slot", r.Slot)
 			base.RestoredTable(r, row)
 		}

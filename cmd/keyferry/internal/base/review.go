@@ -116,20 +116,27 @@ func (a *App) RequireAnswer(yes bool) {
 
 // Consequences returns the review of a call as a paragraph, for a command that refuses to make the call. It returns "" if there is none.
 func Consequences[Q, A any](ctx context.Context, a *App, op api.Op[Q, A], q Q) string {
-	consequences, _ := Foresee(ctx, a, op, q) // the command has a refusal of its own
-	return consequences
+	r, _ := Foresee(ctx, a, op, q) // the command has a refusal of its own
+	return Printable(r.Paragraph())
 }
 
-// Foresee is Consequences, and also returns the refusal that the call would get.
-func Foresee[Q, A any](ctx context.Context, a *App, op api.Op[Q, A], q Q) (consequences string, refusal error) {
-	var r review.Review
+// Foresee returns the review of a call without making it, or the refusal that the call would get.
+func Foresee[Q, A any](ctx context.Context, a *App, op api.Op[Q, A], q Q) (r review.Review, refusal error) {
 	client := a.Node.Reviewing(func(_ *api.Operation, dryRun api.DryRun, _ bool) (api.Consent, error) {
 		r, refusal = dryRun(nil)
 		return api.Consent{}, errDryRun
 	})
 
 	_, _ = op.Call(ctx, client, q)
-	return Printable(r.Paragraph()), refusal
+	return r, refusal
+}
+
+// NoteReview prints a whole review to standard error, for a dry run that has a result of its own.
+func (a *App) NoteReview(r review.Review) {
+	if r.Warning != "" || len(r.Consequences) > 0 {
+		fmt.Fprintln(a.Err)
+		printReview(a.Err, r)
+	}
 }
 
 // lastingRefusals are the errors of a dry run after which the real call is still made, so that the node records its refusal in the audit log.

@@ -45,24 +45,28 @@ func ResultTable(keys []syncpkg.KeyResult, row func(...any)) {
 
 // ReportTable prints the result of an import: its keys, its totals, its receipt, and the applications that it has restarted.
 func ReportTable(r *acts.ImportReport, row func(...any)) {
-	importedRows(r, row)
-	row("Receipt", map[bool]string{true: "signed and sent to the cluster", false: "signed; the cluster gets it later"}[r.Receipt])
-	restartRows(r, row)
-}
-
-// RestoredTable is ReportTable for keys from a backup, where no sender waits for a receipt.
-func RestoredTable(r *acts.ImportReport, row func(...any)) {
-	importedRows(r, row)
-	restartRows(r, row)
-}
-
-func importedRows(r *acts.ImportReport, row func(...any)) {
 	ResultTable(r.Keys, row)
 	row("")
 	row("Imported", r.Imported)
 	row("Already there", r.There)
 	row("Conflicts", r.Conflicts)
 	row("Failed", r.Failed)
+	attributeRow(r, row)
+	row("Receipt", map[bool]string{true: "signed and sent to the cluster", false: "signed; the cluster gets it later"}[r.Receipt])
+	restartRows(r, row)
+}
+
+// RestoredTable is ReportTable for keys from a backup, where no sender waits for a receipt. The log of the job has the totals.
+func RestoredTable(r *acts.ImportReport, row func(...any)) {
+	ResultTable(r.Keys, row)
+	if r.Unkept != "" || len(r.Restarts) > 0 {
+		row("")
+	}
+	attributeRow(r, row)
+	restartRows(r, row)
+}
+
+func attributeRow(r *acts.ImportReport, row func(...any)) {
 	if r.Unkept != "" {
 		row("Attributes", "this node "+r.Unkept)
 	}
