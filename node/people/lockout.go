@@ -19,6 +19,8 @@ const (
 	lockAfter = 10
 	lockTime  = time.Hour
 
+	longestWait = firstWait << (lockAfter - 1 - freeTries) // the last one before the lock
+
 	maxTrackedNames = 10_000 // bounds visibleWaits
 )
 

@@ -3,7 +3,6 @@ package people
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -57,7 +56,11 @@ var (
 type WaitError struct{ Until time.Time }
 
 func (w *WaitError) Error() string {
-	return fmt.Sprintf("too many wrong passwords: this account is locked until %s", w.Until.UTC().Format("15:04:05 UTC"))
+	until := w.Until.UTC().Format("15:04:05 UTC")
+	if time.Until(w.Until) <= longestWait { // only a lock can be lifted, so a wait is not called one
+		return "too many wrong passwords: try again after " + until
+	}
+	return "too many wrong passwords: this account is locked until " + until
 }
 
 // Login checks a password. from is the client's address, for the audit log. The result may still need a one-time password.

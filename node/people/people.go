@@ -62,7 +62,7 @@ func (a *Accounts) Person(name string) (Person, error) {
 	s := a.h.State()
 	account, ok := s.Accounts[name]
 	if !ok {
-		return Person{}, &fsm.Error{Code: fsm.NotFound, Message: "there is no account \"" + acts.Line(name) + "\""}
+		return Person{}, noAccount(name)
 	}
 	return personOf(account, lastLogins(s)[name]), nil
 }
@@ -71,9 +71,13 @@ func (a *Accounts) Person(name string) (Person, error) {
 func (a *Accounts) Account(name string) (fsm.Account, error) {
 	account, ok := a.h.State().Accounts[name]
 	if !ok {
-		return account, &fsm.Error{Code: fsm.NotFound, Message: "there is no such account"}
+		return account, noAccount(name)
 	}
 	return account, nil
+}
+
+func noAccount(name string) error {
+	return &fsm.Error{Code: fsm.NotFound, Message: "there is no account \"" + acts.Line(name) + "\""}
 }
 
 // Other is Account for managing the login methods of others. It refuses the actor's own account, which requires the password.

@@ -304,3 +304,21 @@ func TestPasskeyDomain(t *testing.T) {
 		}
 	}
 }
+
+// Unlock refuses an account that only waits, so the login must not call it locked.
+func TestOnlyALockIsCalledOne(t *testing.T) {
+	for count := freeTries; count <= lockAfter; count++ {
+		message := (&WaitError{time.Now().Add(lockout.Wait(count))}).Error()
+		if strings.Contains(message, "locked") != (count == lockAfter) {
+			t.Errorf("after %d wrong passwords: %s", count, message)
+		}
+	}
+}
+
+func TestUnknownAccountIsNamed(t *testing.T) {
+	t.Parallel()
+	_, err := newNode(t).Accounts.Account("alic")
+	if !errors.Is(err, fsm.NotFound) || !strings.Contains(err.Error(), `"alic"`) {
+		t.Error(err)
+	}
+}
