@@ -127,3 +127,30 @@ func byHand(t *testing.T, m *Member, actor fsm.Actor) {
 		t.Errorf("an auditor asks for a package: %v", err)
 	}
 }
+
+// Nobody is asked to approve a policy that the cluster would then refuse.
+func TestImpossiblePolicyIsNotRequested(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	for _, name := range []string{"vera", "otto", "sofie"} {
+		newPerson(t, m, name, fsm.SecurityOfficer)
+	}
+	if err := m.Approvals.SetPolicy(t.Context(), console, "policy.set", 1, fsm.SecurityOfficer, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, policy := range []fsm.SetPolicy{
+		{Act: "key.destroy", Needs: 2, Role: fsm.SecurityOfficer, Signed: true},
+		{Act: "key.destroy", Needs: 5, Role: fsm.SecurityOfficer},
+	} {
+		err := m.Approvals.PutPolicy(t.Context(), console, &policy)
+		if !errors.Is(err, fsm.Conflict) || len(m.State().Approvals) > 0 {
+			t.Errorf("%+v: %v, with %d requests", policy, err, len(m.State().Approvals))
+		}
+	}
+
+	err := m.Approvals.SetPolicy(t.Context(), console, "key.destroy", 2, fsm.SecurityOfficer, nil)
+	if !errors.Is(err, fsm.NeedsApproval) {
+		t.Errorf("a possible policy: %v", err)
+	}
+}
