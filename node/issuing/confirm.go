@@ -177,6 +177,28 @@ func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certifi
 	return list, nil
 }
 
+// outlasting returns a warning if c shortens the validity of a CA so much that a certificate which it has issued ends later. Nothing breaks
+// before c expires, so scripts need not confirm that.
+func (i *Issuing) outlasting(h tokenKey, c *certs.Certificate) ([]local.Consequence, error) {
+	if len(h.chain) == 0 || !h.chain[0].IsCA() || !c.IsCA() || !c.NotAfter.Before(h.chain[0].NotAfter) {
+		return nil, nil
+	}
+
+	issued, err := i.issuedBy(h)
+	issued = slices.DeleteFunc(issued, func(o *certs.Certificate) bool {
+		return h.isFor(o.Raw) || !o.NotAfter.After(c.NotAfter) || i.revocationOf(o) != nil
+	})
+	if err != nil || len(issued) == 0 {
+		return nil, err
+	}
+
+	last := slices.MaxFunc(issued, func(a, b *certs.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	text := fmt.Sprintf("This certificate ends on %s, but that of %s is valid until %s. "+
+		"What the key has issued stops verifying on the earlier day, unless you renew the key's certificate before.",
+		day(c.NotAfter), last.Subject, day(last.NotAfter))
+	return []local.Consequence{{Kind: local.Programs, Subject: "Certificates that the key " + h.key.Name() + " has issued", Text: text}}, nil
+}
+
 // uncheckedRoot returns why the signature of a certificate that looks self-signed cannot be checked, or nil.
 func uncheckedRoot(c *certs.Certificate) error {
 	if !c.LooksSelfSigned() {

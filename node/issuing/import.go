@@ -44,7 +44,7 @@ func (i *Issuing) PutBack(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	earlier, err := FindKept(s.Earlier, sha256)
+	earlier, err := s.findEarlier(sha256)
 	if err != nil {
 		return err
 	}
@@ -53,6 +53,26 @@ func (i *Issuing) PutBack(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return err
 	}
 	return i.install(ctx, actor, slot, fingerprint, list, consent, true)
+}
+
+// findEarlier is FindKept for the key's earlier certificates. It explains why the others in its history cannot be put back.
+func (s Status) findEarlier(sha256 string) (Kept, error) {
+	earlier, err := FindKept(s.Earlier, sha256)
+	if err == nil {
+		return earlier, nil
+	}
+
+	other, unknown := FindKept(slices.Concat(s.Issued, s.RemovedIssuers), sha256)
+	if unknown != nil {
+		return Kept{}, err
+	}
+
+	what := "was a false issuer of this key"
+	if slices.ContainsFunc(s.Issued, func(k Kept) bool { return k.SHA256 == other.SHA256 }) {
+		what = "was issued by this key for another one"
+	}
+	message := fmt.Sprintf("the certificate of %s %s: name one of this key's earlier certificates", other.Subject, what)
+	return Kept{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
 }
 
 // FindKept returns the certificate whose SHA-256 begins with some digits.
@@ -72,13 +92,9 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 
 // install stores certificates from a file or, if earlier is set, from the key's records.
 func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
-	var brought []*certs.Certificate
-	for n, der := range list {
-		c, err := certs.Parse(der)
-		if err != nil {
-			return invalid("certificate %d of %d in the file is damaged: get the file again from the CA", n+1, len(list))
-		}
-		brought = append(brought, c)
+	brought, err := parseBrought(list)
+	if err != nil {
+		return err
 	}
 
 	i.mu.Lock()
@@ -106,7 +122,12 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return err
 	}
 
-	reviewed := local.Show(ctx, h.review(chain, consequences, consent)...)
+	outlasting, err := i.outlasting(h, own)
+	if err != nil {
+		return err
+	}
+
+	reviewed := local.Show(ctx, append(outlasting, h.review(chain, consequences, consent)...)...)
 	if len(consequences) > 0 && !consent.Confirm && !reviewed {
 		return i.unconfirmed(h, chain, consequences)
 	}
@@ -134,6 +155,17 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		}
 		return h.removeFalseIssuers(ctx, actor, impostors)
 	})
+}
+
+func parseBrought(list [][]byte) (brought []*certs.Certificate, err error) {
+	for n, der := range list {
+		c, err := certs.Parse(der)
+		if err != nil {
+			return nil, invalid("certificate %d of %d in the file is damaged: get the file again from the CA", n+1, len(list))
+		}
+		brought = append(brought, c)
+	}
+	return brought, nil
 }
 
 // importParts describes an import. Approvals are bound to that, so it names the exact certificates.

@@ -30,6 +30,8 @@ type Kept struct {
 	Local    bool      `json:"local,omitempty"` // only this node has the record
 
 	Removed bool `json:"removed,omitempty"` // a PKCS#11 client has removed it
+
+	FromIssuer bool `json:"-"` // it has vanished, and this is the record of the key that signed it
 }
 
 // A PendingRequest is a request for which no certificate has been stored yet.
@@ -261,6 +263,35 @@ func (i *Issuing) kept(h tokenKey, kinds ...string) (list []Kept, err error) {
 		listed[k.SHA256] = true
 		return twice
 	}), nil
+}
+
+// withIssuersCopy adds a key's vanished certificate to its earlier ones, if only the key that signed it has a record of it.
+func (i *Issuing) withIssuersCopy(earlier []Kept, s *fsm.State, slot, fingerprint string) []Kept {
+	vanished, found := s.VanishedCertificate(slot, fingerprint)
+	if !found {
+		return earlier
+	}
+
+	had := vanished.Key.Summaries.Items()
+	for _, r := range s.Certificates {
+		if r.As != fsm.KeptIssued {
+			continue
+		}
+
+		digest := keyforms.SHA256(r.DER[0])
+		wasOwn := slices.ContainsFunc(had, func(c fsm.CertificateSummary) bool { return c.SHA256 == digest && !c.Foreign })
+		if !wasOwn || slices.ContainsFunc(earlier, func(k Kept) bool { return k.SHA256 == digest }) {
+			continue
+		}
+
+		c, err := certs.Parse(r.DER[0])
+		if err == nil {
+			kept := i.describeKept(c, r, false)
+			kept.FromIssuer = true
+			earlier = slices.Insert(earlier, 0, kept)
+		}
+	}
+	return earlier
 }
 
 func (i *Issuing) describeKept(c *certs.Certificate, r fsm.CertificateRecord, local bool) Kept {

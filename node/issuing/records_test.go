@@ -5,12 +5,14 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -253,5 +255,61 @@ func TestRenewedCertificateOutlivesItsToken(t *testing.T) {
 	}
 	if s := m.status(t, m.key); len(s.Earlier) != 1 || s.Earlier[0].SHA256 != keyforms.SHA256(renewed.Raw) {
 		t.Errorf("the history lacks the renewed certificate: %+v", s.Earlier)
+	}
+}
+
+// A key that was never renewed has no history, but its issuer has a record of its certificate.
+func TestVanishedCertificateComesFromItsIssuer(t *testing.T) {
+	t.Parallel()
+	i, _ := newIssuing(t)
+	root := i.made(t, NewKey{Label: "root"})
+	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	web := i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
+	mail := i.made(t, NewKey{Label: "mail", Kind: fsm.UseOther})
+	for _, key := range []string{web, mail} {
+		i.certified(t, key, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"example.com"}}, IssuerKey: root})
+	}
+
+	before := i.status(t, web)
+	if len(before.Earlier) > 0 {
+		t.Errorf("before it has vanished: %+v", before.Earlier)
+	}
+
+	held := fsm.Held{Fingerprint: web, Summaries: fsm.ListOf(fsm.CertificateSummary{SHA256: before.Chain[0].SHA256})}
+	s := &fsm.State{
+		Certificates: i.h.State().Certificates,
+		Uncertified:  map[string]fsm.Vanished{web + " CA": {Slot: "CA", Key: held}},
+		Keys:         map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{web: {Fingerprint: web}}}}},
+	}
+
+	earlier := i.withIssuersCopy(nil, s, "CA", web)
+	if len(earlier) != 1 || earlier[0].ChainPEM != before.ChainPEM() {
+		t.Fatalf("after it has vanished: %+v", earlier)
+	}
+	if again := i.withIssuersCopy(earlier, s, "CA", web); len(again) != 1 {
+		t.Errorf("it is listed %d times", len(again))
+	}
+}
+
+func TestPutBackAndIssuedCertificates(t *testing.T) {
+	t.Parallel()
+	i, _ := newIssuing(t)
+	root := i.made(t, NewKey{Label: "root"})
+	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100}})
+	i.certified(t, root, Order{Wanted: Wanted{Days: 1000}})
+	sub := i.made(t, NewKey{Label: "sub"})
+	i.certified(t, sub, Order{Wanted: Wanted{Use: ForCA, Name: "Sub", Days: 500}, IssuerKey: root})
+	s := i.status(t, root)
+
+	err := i.PutBack(t.Context(), nodetest.Console, "CA", root, s.Issued[0].SHA256, Consent{})
+	if !errors.Is(err, fsm.NotFound) || !strings.Contains(err.Error(), "was issued by this key") {
+		t.Errorf("putting back an issued certificate: %v", err)
+	}
+
+	ctx, review := local.Collect(t.Context())
+	err = i.PutBack(ctx, nodetest.Console, "CA", root, s.Earlier[0].SHA256, Consent{})
+	shown := fmt.Sprint(review.Take())
+	if err != nil || !strings.Contains(shown, "but that of CN=Sub") {
+		t.Errorf("%v; the review has %s", err, shown)
 	}
 }

@@ -144,6 +144,8 @@ func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
 	if s.Earlier, err = i.kept(h, fsm.KeptEarlier, fsm.KeptRemoved, fsm.KeptLatest); err != nil {
 		return err
 	}
+	s.Earlier = i.withIssuersCopy(s.Earlier, i.h.State(), s.Slot, s.Fingerprint)
+
 	if s.Issued, err = i.kept(h, fsm.KeptIssued); err != nil {
 		return err
 	}
