@@ -98,6 +98,7 @@ var explanations = map[*Kind]string{
 	certificateVanished: "Some programs, such as those in Java, may not find a key that has no certificate. " +
 		"[Import the certificate from a file](../guides/renew-a-certificate.md#a-certificate-has-vanished), or create a new one. " +
 		"If `keyferry keys certificate-history` lists the vanished certificate, you can instead bring it back with that command's option `--put-back`. " +
+		"`keyferry backup restore` takes it from a backup. " +
 		"If the key needs no certificate, end the alert with `keyferry keys confirm-loss --certificate`. " +
 		"The alert also appears, for 7 days, if the certificate of an issuer has vanished from a key's chain. " +
 		"If programs read the chain from the slot, import that certificate with `keyferry keys import-certificate`.",

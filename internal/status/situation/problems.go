@@ -102,6 +102,12 @@ func (p Problem) addRemedy(format string, args ...any) Problem {
 	return p
 }
 
+// withRemedy replaces the remedy of the problem's kind.
+func (p Problem) withRemedy(remedy string) Problem {
+	p.Remedy = ""
+	return p.addRemedy("%s", remedy)
+}
+
 func (p Problem) withSeverity(severity string) Problem {
 	p.Severity = severity
 	return p

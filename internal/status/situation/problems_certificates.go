@@ -29,6 +29,9 @@ func (v *Situation) CertificateProblems() (list []Problem) {
 	path := ""
 	for _, t := range v.Tasks {
 		if t.Ends.IsZero() {
+			if _, vanished := v.State.VanishedCertificate(t.Slot, t.Fingerprint); vanished { // that has its own alert
+				continue
+			}
 			path = paths.Certificate(t.Slot, t.Fingerprint)
 			waiting = append(waiting, t.Label)
 			continue

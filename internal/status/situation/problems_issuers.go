@@ -24,8 +24,8 @@ func (v *Situation) vanishedIssuerProblems() (list []Problem) {
 
 			p := certificateVanished.problem("", slot, k.fingerprint, digest).withLink(paths.Certificate(slot, k.fingerprint), "Import certificate").
 				withText("The certificate %.8s of an issuer of key %s in slot %s has vanished from all nodes.", digest, k.label, slot)
-			p.Remedy = `Programs that read the chain from the slot lack it. Import it for this key with "keyferry keys import-certificate". ` +
-				"If they do not need it, this alert ends after 7 days."
+			p = p.withRemedy(`Programs that read the chain from the slot lack it. Import it for this key with "keyferry keys import-certificate". ` +
+				"If they do not need it, this alert ends after 7 days.")
 			list = append(list, p)
 		}
 	}

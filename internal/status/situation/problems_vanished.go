@@ -1,11 +1,14 @@
 package situation
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -67,8 +70,14 @@ func (v *Situation) oneVanished(p Problem, k fsm.Vanished) Problem {
 var certificateVanished = define(Kind{Code: "certificate_vanished", severity: Warn,
 	Says:   "The certificate of a key in slot {subject} has vanished from all nodes.",
 	plural: "The certificates of {count} keys have vanished from all nodes.",
-	remedy: `Programs may not find the key without it. Import it from a file, create a new one, or run "keyferry keys certificate-history --put-back" ` +
-		`if "keyferry keys certificate-history" lists it. If the key needs none, run "keyferry keys confirm-loss --certificate".`})
+	remedy: certificateRemedy("SLOT", "KEY")})
+
+// certificateRemedy lists the ways to get the vanished certificate of a key back.
+func certificateRemedy(slot, key string) string {
+	return fmt.Sprintf(`Programs may not find the key without it. If "keyferry keys certificate-history %[1]s %[2]s" lists it, add --put-back. `+
+		`Otherwise, import it from a file, or take it from a backup with "keyferry backup restore FILE --slot %[1]s --key %[2]s". `+
+		`If the key needs none, run "keyferry keys confirm-loss %[1]s %[2]s --certificate --reason TEXT".`, text.ShellWord(slot), text.ShellWord(key))
+}
 
 // certificateGrace lets a program store the next certificate. Java removes the old one first, also to rename a key.
 const certificateGrace = 5 * time.Second
@@ -82,6 +91,7 @@ func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 		fp := k.Key.Fingerprint
 		p := certificateVanished.problem("", k.Slot, fp).withLink(paths.Certificate(k.Slot, fp), "Decide").
 			withText("The certificate of key %s in slot %s has vanished from all nodes.", KeyName(coverage.NameOf(v.State.Keys[k.Slot], fp)), k.Slot)
+		p = p.withRemedy(certificateRemedy(k.Slot, cmp.Or(k.Key.Label, fp)))
 		if k.Key.Use == fsm.UseCA {
 			p.Severity = Bad
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/issuing"
 )
 
 func TestVanishedProblems(t *testing.T) {
@@ -48,6 +49,14 @@ func TestVanishedCertificateProblems(t *testing.T) {
 	}
 	list := (&Situation{Now: now.Add(certificateGrace), State: s}).vanishedCertificateProblems()
 	if len(list) != 1 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "key root") {
-		t.Errorf("%+v", list)
+		t.Fatalf("%+v", list)
+	}
+	if !strings.Contains(list[0].Remedy, "backup restore FILE --slot ca --key root") || strings.Contains(list[0].Remedy, "SLOT") {
+		t.Errorf("the remedy: %s", list[0].Remedy)
+	}
+
+	waiting := &Situation{Now: now, State: s, Tasks: []issuing.Task{{Slot: "ca", Label: "root", Fingerprint: "a"}}}
+	if second := waiting.CertificateProblems(); len(second) > 0 {
+		t.Errorf("a second alert: %+v", second)
 	}
 }
