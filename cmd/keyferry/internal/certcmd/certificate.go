@@ -64,11 +64,7 @@ func showCertificate(a *base.App, s issuing.Status, err error) error {
 		row("Key", s.Label+" in slot "+s.Slot)
 		defer recordRows(s, row)
 		if len(s.Chain) == 0 {
-			row("Certificate", "none")
-			if s.Waits {
-				row("Complete this", "use \"keyferry keys certify\", or \"request\" and \"import-certificate\"")
-				row("Only for Java", "use \"keyferry keys certify --placeholder\"")
-			}
+			noCertificateRows(s, row)
 			return
 		}
 
@@ -107,4 +103,23 @@ func showCertificate(a *base.App, s issuing.Status, err error) error {
 			row("To write it there", "use \"keyferry keys write-certificate\"")
 		}
 	})
+}
+
+// noCertificateRows says how a key gets its first certificate, or the one that has vanished.
+func noCertificateRows(s issuing.Status, row func(...any)) {
+	if s.Vanished {
+		row("Certificate", "none: it has vanished from all nodes")
+		if len(s.Earlier) > 0 {
+			row("To put it back", `use "keyferry keys certificate-history --put-back"`)
+		}
+		row("From a file", `use "keyferry keys import-certificate"`)
+		row("From a backup", `use "keyferry backup restore" with --slot and --key`)
+		return
+	}
+
+	row("Certificate", "none")
+	if s.Waits {
+		row("Complete this", `use "keyferry keys certify", or "request" and "import-certificate"`)
+		row("Only for Java", `use "keyferry keys certify --placeholder"`)
+	}
 }

@@ -1,12 +1,14 @@
 package certcmd
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
+	"os"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -31,7 +33,7 @@ import-certificate". If the key has a certificate, the request has its subject a
 			if err != nil {
 				return err
 			}
-			if len(before.Chain) > 0 && before.Chain[0].CA && !hasSubject(made.Request, before.Chain[0].Subject) {
+			if len(before.Chain) > 0 && before.Chain[0].CA && subjectOf(made.Request) != before.Chain[0].Subject {
 				fmt.Fprintln(a.Err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
 			}
 			if warning := certs.CountryWarning(w.Country); warning != "" {
@@ -45,7 +47,7 @@ import-certificate". If the key has a certificate, the request has its subject a
 			if a.Format == base.FormatJSON && file == "" {
 				return a.Print(made, nil)
 			}
-			return savePublic(a, file, []byte(made.Request))
+			return saveRequest(a, file, made.Request)
 		},
 	}
 
@@ -54,7 +56,33 @@ import-certificate". If the key has a certificate, the request has its subject a
 	return c
 }
 
-func hasSubject(request, subject string) bool {
+// saveRequest writes a request to standard output, or to a file. It then says what the file has, and whether it was replaced.
+func saveRequest(a *base.App, file, request string) error {
+	old, absent := os.Stat(file)
+	err := savePublic(a, file, []byte(request))
+	if err != nil || file == "" || files.IsStdout(file) || a.Format == base.FormatJSON {
+		return err
+	}
+
+	note := fmt.Sprintf("Wrote the request for %s to %s.", cmp.Or(subjectOf(request), "an empty subject"), file)
+	if absent == nil && old.Mode().IsRegular() {
+		note += " It replaces the earlier file."
+	}
+	a.Note(note)
+	return nil
+}
+
+// subjectOf returns the subject of a request, or "".
+func subjectOf(request string) string {
 	asked, err := issuing.ReadRequest([]byte(request))
-	return err == nil && slices.ContainsFunc(asked.Parts, func(p issuing.Part) bool { return p.Name == "Subject" && p.Values[0] == subject })
+	if err != nil {
+		return ""
+	}
+
+	for _, p := range asked.Parts {
+		if p.Name == "Subject" {
+			return p.Values[0]
+		}
+	}
+	return ""
 }
