@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -242,6 +243,11 @@ func isSimilar(word, name string) bool {
 func unknownCommand(c *cobra.Command, words []string) error {
 	word := words[0]
 	meant := suggestions(c, word)
+	show := subcommand(c, "show")
+	if len(meant) == 0 && show != nil && len(placeholders(show)) == 1 {
+		return fmt.Errorf(`unknown command %q for %q. If that is a name, use "%[2]s show %[3]s". See "%[2]s --help"`,
+			word, c.CommandPath(), text.ShellWord(word))
+	}
 	if len(meant) == 0 {
 		return fmt.Errorf("unknown command %q for %q. See \"%[2]s --help\"", word, c.CommandPath())
 	}

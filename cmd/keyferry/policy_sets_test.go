@@ -30,6 +30,7 @@ func TestPolicySetCommands(t *testing.T) {
 	says(false, "policies set two-person --needs 2", "--needs is for one action")
 	says(false, "policies set key.destroy", "--needs is required")
 	says(false, "policies set two-persons", "there is no set or action")
+	says(false, "policies set key.destory --needs 1", "lists the actions")
 	says(false, "policies remove two-person", "there is no policy")
 
 	for _, name := range []string{"ida", "ivo", "ina"} {

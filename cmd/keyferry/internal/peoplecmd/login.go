@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -97,6 +98,13 @@ type factorOutput struct {
 	Ends    time.Time `json:"ends"`
 }
 
+func factorRemoved(factor, account string) string {
+	if factor == fsm.FactorTOTP {
+		factor = "authenticator app"
+	}
+	return fmt.Sprintf("The %s is removed from the account %s.", factor, account)
+}
+
 func personFactors(a *base.App) *cobra.Command {
 	var factor, id string
 	c := &cobra.Command{
@@ -112,7 +120,7 @@ cluster setting require_passkey is on.`,
 			}
 			if factor != "" {
 				_, err := api.RemoveFactor.Call(c.Context(), a.Client(), api.RemoveFactorRequest{PersonRef: personRef(args), Factor: factor, ID: id})
-				return a.Say(err, "This way to log in is removed from the account "+args[0]+".")
+				return a.Say(err, factorRemoved(factor, args[0]))
 			}
 			r, err := api.ListFactors.Call(c.Context(), a.Client(), personRef(args))
 			if err != nil {

@@ -24,3 +24,9 @@ func TestParseRoles(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedFactorIsNamed(t *testing.T) {
+	if got := factorRemoved("totp", "alice"); got != "The authenticator app is removed from the account alice." {
+		t.Error(got)
+	}
+}

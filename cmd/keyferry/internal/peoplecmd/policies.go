@@ -71,10 +71,19 @@ func policyList(a *base.App, c *cobra.Command) *cobra.Command {
 	return orOfSlot(c, &slot.Slot, base.Call(a, api.ListSlotPolicies, base.FromArgs(func([]string) api.SlotRef { return slot }), table))
 }
 
+const seeActions = `"keyferry policies --help" lists the actions`
+
+// isAction reports whether an action can have a policy.
+func isAction(name string) bool { return fsm.PlainAct(name) != name }
+
 // sayingOfAction is App.Saying for a sentence in which %s stands for the plain name of the action.
 func sayingOfAction(a *base.App, format string, run base.RunFunc) base.RunFunc {
 	return func(c *cobra.Command, args []string) error {
-		return a.Say(run(c, args), fmt.Sprintf(format, words.PolicyWord(args[0])))
+		err := run(c, args)
+		if api.CodeOf(err) == api.Invalid && !isAction(args[0]) {
+			return fmt.Errorf("%w. %s", err, seeActions)
+		}
+		return a.Say(err, fmt.Sprintf(format, words.PolicyWord(args[0])))
 	}
 }
 
@@ -100,6 +109,7 @@ func policiesTable(list []approvals.PolicyView, slot string, row func(...any)) {
 
 	for i, p := range slices.DeleteFunc(slices.Clone(list), set.Explains) {
 		if i == 0 {
+			row("Where one of the approvers could be the requester, one person fewer is counted as a possible approver.")
 			row("")
 			row("ACTION", "ID", "APPROVALS", "ROLE", "POSSIBLE APPROVERS", "CHANGED")
 		}

@@ -37,9 +37,8 @@ func actionOrSet(c *cobra.Command, args []string) error {
 	}
 
 	if !namesSet(args) {
-		isAction := fsm.PlainAct(args[0]) != args[0]
-		if !isAction && !c.Flags().Changed("needs") {
-			return fmt.Errorf("there is no set or action %q: name a set, such as %s, or an action with --needs", args[0], fsm.TwoPerson)
+		if !isAction(args[0]) && !c.Flags().Changed("needs") {
+			return fmt.Errorf("there is no set or action %q: name a set, such as %s, or an action with --needs. %s", args[0], fsm.TwoPerson, seeActions)
 		}
 		if !c.Flags().Changed("needs") {
 			return fmt.Errorf("the flag --needs is required for an action; a whole set, such as %s, needs none", fsm.TwoPerson)

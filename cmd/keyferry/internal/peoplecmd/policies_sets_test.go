@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/approvals"
 )
 
@@ -13,6 +14,15 @@ func TestSummaryOfIncompleteSet(t *testing.T) {
 	var out strings.Builder
 	setSummary(set, func(cells ...any) { fmt.Fprintln(&out, cells...) })
 	if !strings.HasPrefix(out.String(), "The set two-person is incomplete.") {
+		t.Error(out.String())
+	}
+}
+
+func TestPossibleApproversAreExplained(t *testing.T) {
+	list := []approvals.PolicyView{{Policy: fsm.Policy{Act: "key.destroy", Needs: 2, Role: fsm.Auditor}, Could: 2}}
+	var out strings.Builder
+	policiesTable(list, "", func(cells ...any) { fmt.Fprintln(&out, cells...) })
+	if !strings.Contains(out.String(), "one person fewer is counted") {
 		t.Error(out.String())
 	}
 }
