@@ -53,6 +53,7 @@ func Run(ctx context.Context, opts Options) error {
 		return err
 	}
 
+	c.announce("Starting the nodes")
 	for _, n := range c.Nodes {
 		if err := n.startSelf(ctx); ctx.Err() != nil {
 			return nil // interrupted by the user
@@ -61,8 +62,16 @@ func Run(ctx context.Context, opts Options) error {
 		}
 	}
 
-	steps := []func(context.Context) error{c.JoinNodes, c.OpenSlots, c.createAdmin, c.createHolders, c.AwaitSlots,
-		c.createRootCA, c.startClient, c.createExamples}
+	steps := []func(context.Context) error{
+		c.announced("Connecting the nodes", c.JoinNodes),
+		c.announced("Opening the slots", c.OpenSlots),
+		c.createAdmin,
+		c.createHolders,
+		c.announced("Waiting until the slots are active on all nodes", c.AwaitSlots),
+		c.createRootCA,
+		c.startClient,
+		c.createExamples,
+	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			if ctx.Err() != nil {
@@ -86,4 +95,15 @@ func Run(ctx context.Context, opts Options) error {
 	<-ctx.Done()
 	fmt.Fprintln(c.opts.Out, "\nStopping.", c.afterStop())
 	return nil
+}
+
+// announce says which stage of the start begins. On a busy machine, the start takes minutes.
+func (c *Cluster) announce(stage string) { fmt.Fprintf(c.opts.Out, "  %s\n", stage) }
+
+// announced returns a step that announces itself.
+func (c *Cluster) announced(stage string, step func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		c.announce(stage)
+		return step(ctx)
+	}
 }

@@ -48,6 +48,7 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 		return nil
 	}
 
+	c.announce("Creating example keys and certificates")
 	for _, k := range exampleKeys {
 		if err := c.Nodes[0].api.createKey(ctx, k); err != nil {
 			return fmt.Errorf("creating the key %q: %w", k.label, err)
@@ -57,9 +58,13 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 	if err := c.addUsersOfKeys(ctx); err != nil {
 		return fmt.Errorf("adding an application and a client: %w", err)
 	}
+
+	c.announce("Copying the keys to all nodes")
 	if err := c.awaitCopies(ctx, len(exampleKeys)); err != nil {
 		return err
 	}
+
+	c.announce("Setting up backups and a key domain")
 	if err := c.setUpBackups(ctx); err != nil {
 		return fmt.Errorf("setting up backups: %w", err)
 	}
@@ -67,6 +72,7 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 		return fmt.Errorf("creating a slot with a key domain: %w", err)
 	}
 
+	c.announce("Creating backups, and testing them in a drill")
 	if err := c.awaitBackups(ctx); err != nil {
 		return err
 	}

@@ -145,7 +145,7 @@ func TestReleaseImagesRun(t *testing.T) {
 	again.stop(t, syscall.SIGINT)
 
 	early := container{image: image}.start(t, entryPoint...)
-	early.await(t, "Starting the demo")
+	early.await(t, "Starting the nodes")
 	early.stop(t, syscall.SIGINT)
 }
 
