@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -105,4 +106,44 @@ func TestMarkingFormStoresTheDomainKey(t *testing.T) {
 		t.Fatalf("the domain is %q, and the token is outside: %v", slot.Domain.ID, slot.OutsideDomain(a.Name()))
 	}
 	page.wants(t, http.StatusOK, "The domain key is stored on the token", hsm.DomainKey+"/"+slot.Domain.ID, "Join key domain")
+}
+
+// If smart cards open the domain, the message after the last one also says that the key has yet to be marked.
+func TestMarkingWithCardsSaysWhatIsLeft(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	one := nodes[0]
+	two := nodes[1]
+	one.administrator(t)
+	b := one.loggedIn(t)
+	code := shownCode.FindString(b.post("/backups/code").body)
+	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
+
+	holders := []string{"Anna", "Bob", "Carla"}
+	cards := smartCards(t, holders...)
+	choice := []string{"need", "2", "known", "yes"}
+	for i, holder := range holders {
+		asked := b.follow(b.post("/backups/cards/request", "holder", holder))
+		b.follow(b.post("/backups/cards/answer", "holder", holder, "answer", answers(t, asked, cards[i])))
+		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
+	}
+	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
+
+	one.slot(t, "ca", fsm.Manual)
+	two.slot(t, "ca", fsm.Manual)
+	nodetest.CatchUp(t, two.Member, one.Member)
+	path := paths.Domain("ca")
+	b.follow(b.post(path, "step", domains.Create, "with", "mark", "recovery", code))
+	nodetest.CatchUp(t, one.Member, two.Member)
+
+	b = two.loggedIn(t)
+	sent := b.post(path, "step", domains.Join, "with", "mark", "recovery", code)
+	for _, card := range cards[:2] {
+		asked := b.follow(sent)
+		if !strings.Contains(asked.body, `action="`+sent.location()+`"`) {
+			t.Fatalf("the form does not lead to %s:\n%s", sent.location(), asked.body)
+		}
+		sent = b.post(sent.location(), "answer", answers(t, asked, card))
+	}
+	b.follow(sent).wants(t, http.StatusOK, "The domain key is stored on the token. Mark it as trusted")
 }

@@ -49,6 +49,9 @@ var domainSteps = map[string]struct{ Title, Text, done string }{
 		"The key domain of slot %s no longer has a spare code."},
 }
 
+// markNext is the result of a ceremony without the SO PIN.
+const markNext = "The domain key is stored on the token. Mark it as trusted with the HSM's tool, and then let the token join."
+
 // NewDomainView shows the form for a step, or for the one that is due on this node.
 func NewDomainView(s *situation.Situation, d domains.View, step string) domainView {
 	v := domainView{View: d, s: s, Path: paths.Domain(d.Slot)}
@@ -146,9 +149,9 @@ func holdCeremony(c *base.Call) error {
 	case err != nil:
 		return c.ShowAgain(f, CeremonyField(err), err, showDomain)
 	case v.Cards != nil:
-		return c.SeeOther(domainCardsPath(label, v.Cards.ID))
+		return c.SeeOther(domainCardsPath(label, v.Cards.ID, q.Mark))
 	case q.Mark:
-		return c.Done(paths.Domain(label), "The domain key is stored on the token. Mark it as trusted with the HSM's tool, and then let the token join.")
+		return c.Done(paths.Domain(label), markNext)
 	}
 
 	return c.Done(paths.Domain(label), fmt.Sprintf(domainSteps[q.Step].done, label))
@@ -171,9 +174,16 @@ func CeremonyField(err error) string {
 	return ""
 }
 
-func domainCardsPath(label, id string) string {
-	return paths.Domain(label) + "/cards/" + url.PathEscape(id)
+// domainCardsPath returns the page on which a ceremony waits for cards. mark only chooses the message after the last card.
+func domainCardsPath(label, id string, mark bool) string {
+	path := paths.Domain(label) + "/cards/" + url.PathEscape(id)
+	if mark {
+		path += "?with=mark"
+	}
+	return path
 }
+
+func endsWithMark(c *base.Call) bool { return c.QueryParam("with") == "mark" }
 
 func domainCardsPage(c *base.Call) error { return showDomainCards(c, nil) }
 
@@ -183,7 +193,7 @@ func showDomainCards(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v := domainView{View: domains.ViewOf(c.Member.State(), label), Path: domainCardsPath(label, r.ID), Open: &r}
+	v := domainView{View: domains.ViewOf(c.Member.State(), label), Path: domainCardsPath(label, r.ID, endsWithMark(c)), Open: &r}
 	if v.Prompt = cardprompt.ForBackup(c, r, v.Path, f); v.Prompt == nil {
 		return c.SeeOther(paths.Domain(label))
 	}
@@ -192,8 +202,14 @@ func showDomainCards(c *base.Call, f *base.Form) error {
 
 // submitDomainCard accepts the answer of a card. The last one completes the ceremony.
 func submitDomainCard(c *base.Call) error {
-	return cardprompt.GiveToBackup(c, c.Param("id"), domainCardsPath(c.Param("label"), c.Param("id")), showDomainCards, func() error {
-		return c.Done(paths.Domain(c.Param("label")), "The ceremony is complete.")
+	label := c.Param("label")
+	result := "The ceremony is complete."
+	if endsWithMark(c) {
+		result = markNext
+	}
+
+	return cardprompt.GiveToBackup(c, c.Param("id"), domainCardsPath(label, c.Param("id"), endsWithMark(c)), showDomainCards, func() error {
+		return c.Done(paths.Domain(label), result)
 	})
 }
 
