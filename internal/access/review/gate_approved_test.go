@@ -23,7 +23,10 @@ func TestApprovedActThatIsAlsoAnnouncedDoesNotWait(t *testing.T) {
 
 	now := time.Now()
 	request := fsm.Approval{ID: strings.Repeat("c", 26), Hash: hash, Kind: first.Kind(), Act: first.Act, Slot: slot, Node: "node1", Asker: console,
-		Created: now, Expires: now.Add(time.Hour), State: fsm.ApprovalWaiting, Votes: []fsm.Vote{{Account: "ann", Node: "node1", Time: now}}}
+		Created: now, Expires: now.Add(time.Hour), State: fsm.ApprovalWaiting}
+	for _, name := range []string{"ann", "ben"} { // a request from the console needs one more
+		request.Votes = append(request.Votes, fsm.Vote{Account: name, Since: unapproved.Accounts[name].Created, Node: "node1", Time: now})
+	}
 	approved := changed(unapproved, func(s *fsm.State) { s.Approvals = map[string]fsm.Approval{request.ID: request} })
 
 	for want, s := range map[string]*fsm.State{"waits until other people": unapproved, "": approved} {

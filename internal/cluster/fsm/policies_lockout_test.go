@@ -48,7 +48,8 @@ func TestThirdOfficerLetsAPasswordBeReset(t *testing.T) {
 	}
 
 	s = play(t, s, asks("reset", "node1", anna, resetSofie), approves("sven", "reset", "node1", anna, resetSofie))
-	if a := s.Approvals["reset"]; !s.Accounts["sofie"].MustChange {
+	a := s.Approvals["reset"]
+	if !s.Accounts["sofie"].MustChange {
 		t.Errorf("the request is %s: %s", a.State, a.Result)
 	}
 }

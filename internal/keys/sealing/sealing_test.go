@@ -97,7 +97,7 @@ func TestConditions(t *testing.T) {
 		{"its program knows no doubt", stateWith(2, atOnce, traits("u1")), "a verified copy on node2"},
 		{"another node has sealed it", stateWith(2, atOnce, onNode2(func(h *fsm.Held) { h.Extractable = false })), "on node1 " + ready},
 		{"one token", stateWith(1, backupFirst), "waits for a second token"},
-		{"tokens that look alike", stateWith(2, backupFirst, lookingAlike), "the tokens of node1 and node2 count as one"},
+		{"tokens that look alike", stateWith(2, backupFirst, lookingAlike), "the tokens of node1, node2 count as one"},
 		{"the setting needs no backup", stateWith(2, atOnce, onlyLocal), ready},
 		{"only local backups", stateWith(2, backupFirst, onlyLocal), "a backup on another machine, which needs a destination there"},
 		{"likewise during an upgrade", stateWith(2, backupFirst, onlyLocal, upgrading), "a backup on another machine"},
