@@ -64,7 +64,7 @@ func Run(ctx context.Context, opts Options) error {
 
 	steps := []func(context.Context) error{
 		c.announced("Connecting the nodes", c.JoinNodes),
-		c.announced("Opening the slots", c.OpenSlots),
+		c.announced("Activating the slots", c.OpenSlots),
 		c.createAdmin,
 		c.createHolders,
 		c.announced("Waiting until the slots are active on all nodes", c.AwaitSlots),

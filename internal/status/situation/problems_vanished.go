@@ -74,7 +74,7 @@ var certificateVanished = define(Kind{Code: "certificate_vanished", severity: Wa
 
 // certificateRemedy lists the ways to get the vanished certificate of a key back.
 func certificateRemedy(slot, key string) string {
-	return fmt.Sprintf(`Programs may not find the key without it. If "keyferry keys certificate-history %[1]s %[2]s" lists it, add --put-back. `+
+	return fmt.Sprintf(`If "keyferry keys certificate-history %[1]s %[2]s" lists the certificate, add --put-back. `+
 		`Otherwise, import it from a file, or take it from a backup with "keyferry backup restore FILE --slot %[1]s --key %[2]s". `+
 		`If the key needs none, run "keyferry keys confirm-loss %[1]s %[2]s --certificate --reason TEXT".`, text.ShellWord(slot), text.ShellWord(key))
 }

@@ -15,7 +15,7 @@ func slotForget(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "forget SLOT",
 		Short: "Forget the protections of a slot's removed tokens",
-		Long: `Make the cluster forget what it remembers of the removed slots and tokens named SLOT; "keyferry slots"
+		Long: `Delete what the cluster remembers of the removed slots and tokens named SLOT; "keyferry slots"
 lists them. If such a token or one of its keys comes back afterwards, its earlier security level, allowed
 purposes and accounts do not come with it. Nor do the key domain, roles, isolation and policies of a removed slot, or the purposes
 of keys without a certificate. No token and no key is deleted. This cannot be undone.`,
