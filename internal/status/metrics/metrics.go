@@ -62,7 +62,7 @@ var (
 	gaugeOverdue = gauge("overdue_seconds",
 		"How long the node has been failing to find out something, or to report it to the other nodes. "+
 			"The label \"what\" says what is overdue, such as the list of a slot's keys (keys) or audit entries (audit), and \"name\" "+
-			"has the slot or application, if any. Left out if nothing is overdue.", "node", "what", "name")
+			"has the slot, application, client or kind of entries, if any. Left out if nothing is overdue.", "node", "what", "name")
 	gaugeUnlisted = gauge("keys_unlisted",
 		"Number of keys on the node's token that Keyferry neither shows nor copies, because the slot has more keys than a "+
 			"slot may have. Left out if there are none.", "slot", "node")

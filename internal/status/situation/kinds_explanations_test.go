@@ -121,7 +121,7 @@ var explanations = map[*Kind]string{
 		"[give the replicas the new file](../guides/pkcs11-replicas.md#replace-the-credential). " +
 		"If the credential has already expired, run `keyferry-client credential create` instead of `replace`.",
 	clockDiffers: "While the clocks of nodes differ by more than [the limit](troubleshooting.md#clocks), which is 30 seconds by default, no new node can " +
-		"join the cluster. If the clocks of two nodes differ by five minutes or more, no keys are copied between those nodes. " +
+		"join the cluster. If the clocks of two nodes differ by five minutes or more, those nodes send each other no keys. " +
 		"Correct the clock that is wrong, and use the same time source (NTP) on all nodes. On an offline machine, the alert is urgent, because " +
 		"certificates and CRLs would get wrong dates: [set the clock](../guides/offline-machine.md#check-the-clock), and restart the daemon.",
 	clockWrong: "Nodes check each other's certificates when they connect, and by the wrong clock these are expired or not yet valid. " +
