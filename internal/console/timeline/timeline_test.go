@@ -102,6 +102,18 @@ func TestAutomaticCRL(t *testing.T) {
 	}
 }
 
+// A person has to sign the next CRL if the imported one may be incomplete.
+func TestIncompleteCRLIsNotAutomatic(t *testing.T) {
+	state := statetest.New(1, 1, 1, now)
+	key := statetest.Key("Slot01", 0, now).Fingerprint
+	state.CRLs = map[string]fsm.CRL{key: {Slot: "Slot01", Key: key, Settings: fsm.CRLSettings{On: true, Automatic: true},
+		Current: fsm.SignedCRL{ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
+
+	if line := of(state, ""); line.Automatic || len(line.Upcoming) == 0 {
+		t.Errorf("automatic: %v; the next are %+v", line.Automatic, line.Upcoming)
+	}
+}
+
 func TestTokensOfOthers(t *testing.T) {
 	state := statetest.New(1, 0, 0, now)
 	state.Accounts = map[string]fsm.Account{}
