@@ -38,8 +38,9 @@ cards answer once for each domain. You can repeat the command at any time.`,
 		Use:   "change",
 		Short: "Show what a change of the recovery code or the smart cards needs, and finish it",
 		Long: `Show what is left after "keyferry backup code --replace" or "keyferry backup cards use", and whether
-you may destroy the old cards, or the paper with the old code. If no change is under way, show what
-the next one will need. More in docs/guides/backups.md.`,
+you may destroy the old cards, or the paper with the old code. At other times, list what you would
+have to do after such a change, such as which slots to activate and which offline nodes to start.
+More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetBackupChange, nil, func(p change.Plan, row func(...any)) {
 			changeTable(p, row)

@@ -36,6 +36,7 @@ smart cards if they protect the keys.
 
 If a slot is not active on this node, the admin token tests that slot's keys instead. These keys are
 then "opened only": the backup is intact, but it is not proved that the slot's token can take them.
+If the admin token may not or cannot test them, the drill is refused: activate the slot first.
 
 Without FILE, the drill uses the newest backup with keys in this node's destinations.
 
