@@ -18,7 +18,7 @@ func (s *table) Withheld(app fsm.App, label string) string {
 	case t == nil:
 		return "this node has no token in the slot"
 	case t.rec.Mode != fsm.Generated && !app.Delivery.Manual:
-		return "people have the authentication code of this slot, and the application does not get such codes"
+		return "people have the authentication code of this slot, and the application gets such codes only with the option --manual-codes"
 	case !t.open:
 		return "the slot is closed"
 	}

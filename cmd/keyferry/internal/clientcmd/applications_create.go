@@ -29,9 +29,9 @@ How the application gets the authentication codes of its active slots:
   --codes stdin  on standard input of --command: for each slot, a line with its label, a tab and its code
   --codes none   not from Keyferry (default)
 
---manual-codes also delivers codes of manual and shared slots, from activation until the slot is
-closed or Keyferry restarts. The application can then use the slot without the people who have
-the code.`,
+--manual-codes also delivers codes of stored, manual and shared slots, while they are active. The
+application can then use the slot without the people who have the code. A restart of Keyferry
+closes manual and shared slots.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			app.Name = args[0]
@@ -62,7 +62,7 @@ the code.`,
 	f.StringVar(&app.Delivery.Group, "group", "",
 		"`group` that can read the files of --codes file, with --mode 0440 (default: the owner's, or the daemon's if the owner is a number)")
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files of --codes file: 0400 (default) or 0440")
-	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of manual and shared slots, while they are active")
+	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of stored, manual and shared slots, while they are active")
 	base.SetChoices(c, "codes", fsm.DeliverNone, fsm.DeliverFile, fsm.DeliverStdin)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")

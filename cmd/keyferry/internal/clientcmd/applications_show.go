@@ -41,7 +41,7 @@ func deliveryText(d fsm.Delivery) string {
 		text = fmt.Sprintf("file, owned by %s, mode %s", ownerText(d), d.Mode)
 	}
 	if d.Manual {
-		text += ", also of manual and shared slots"
+		text += ", also of stored, manual and shared slots"
 	}
 	return text
 }
