@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -125,7 +126,8 @@ func judgeCertificate(c, poc *x509.Certificate, now time.Time) (CertState, strin
 		return CertNotYet, fmt.Sprintf("%s is valid from %s, but the time here is %s: compare the clocks of the nodes", what, show(c.NotBefore), show(now))
 	case now.After(c.NotAfter):
 		if !c.Equal(poc) { // the other nodes do not let it connect any more
-			renew = "remove the node from the cluster and let it join again"
+			remedy := strings.TrimSuffix(EndedRemedy(c.Subject.CommonName), ".")
+			return CertExpired, fmt.Sprintf("%s expired at %s, and the time here is %s. %s", what, show(c.NotAfter), show(now), remedy)
 		}
 		return CertExpired, fmt.Sprintf("%s expired at %s, and the time here is %s: if the clock is right, %s", what, show(c.NotAfter), show(now), renew)
 	case c.Equal(poc):

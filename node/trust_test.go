@@ -78,6 +78,7 @@ func TestJudgeCertificate(t *testing.T) {
 		{"89 days before its end", pic, pic.NotAfter.Add(-89 * day), CertExpiring, "renew it there"},
 		{"in its last second", pic, pic.NotAfter, CertExpiring, ""},
 		{"after its end", pic, pic.NotAfter.Add(time.Second), CertExpired, "the time here is 2028"},
+		{"a day after its end", pic, pic.NotAfter.Add(day), CertExpired, `run "keyferry identity renew" on the node with the owner key`},
 		{"by an owner of the same name", issued(t, "node1", twin, pik.Public(), other, now, now.Add(day)), now, CertForeign, "another owner key of the same name"},
 		{"by another owner", issued(t, "node1", stranger, pik.Public(), other, now, now.Add(day)), now, CertForeign, "CN=stranger"},
 		{"by itself", issued(t, "node1", nil, pik.Public(), pik, now, now.Add(day)), now, CertForeign, "was not issued by the owner"},
