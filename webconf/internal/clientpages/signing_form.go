@@ -332,5 +332,6 @@ func changeSigningClient(c *base.Call) error {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
 	}
 
-	return c.Done(paths.SigningClient(client.Name), fmt.Sprintf("The client %s has been saved. The program needs no change.", client.Name))
+	saved := fmt.Sprintf("The client %s has been saved. ", client.Name)
+	return c.Done(paths.SigningClient(client.Name), saved+cmp.Or(words.RecordNote(client.Record, readRecord(f)), "The program needs no change."))
 }

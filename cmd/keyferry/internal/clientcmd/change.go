@@ -38,8 +38,13 @@ should keep. A change that allows more needs the same approvals as creating a cl
 
 			now, err := api.ChangeSigningClient.Call(c.Context(), a.Client(), q)
 			err = a.Show(now, err, func(row func(...any)) { changedRows(now, row) })
-			if err != nil || len(now.Unconfirmed) == 0 {
+			if err != nil {
 				return err
+			}
+
+			a.Note(words.RecordNote(false, q.Record)) // the answer does not say whether it was on before
+			if len(now.Unconfirmed) == 0 {
+				return nil
 			}
 			return a.Found(c, "the record is not confirmed by %s. A node that is cut off serves the client without a record until it reaches the others",
 				words.And(now.Unconfirmed))
