@@ -264,7 +264,7 @@ func (r *drillRun) announce(result syncpkg.Drill, told fsm.Drill) error {
 	case catalog.DrillOpenedOnly:
 		r.pr.Say("Restore not proved: %s", counts)
 	case catalog.DrillPartial:
-		r.pr.Say("Passed for the named slots: %s", counts)
+		r.pr.Say("Some slots verified: %s", counts)
 	case catalog.DrillKeysOnly:
 		r.pr.Say("Passed for keys only: %s", counts)
 	case catalog.DrillPassed:
