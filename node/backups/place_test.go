@@ -320,3 +320,13 @@ func TestSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestS3WithoutTLS: only a loopback address needs no TLS, and the refusal of other hosts says so.
+func TestS3WithoutTLS(t *testing.T) {
+	for host, allowed := range map[string]bool{"127.0.0.1:9000": true, "[::1]:9000": true, "localhost:9000": false, "192.0.2.1": false} {
+		_, err := newStore(Target{S3: "http://" + host + "/bucket", CredentialsFile: "/etc/keyferry/s3"})
+		if (err == nil) != allowed || (err != nil && !strings.Contains(err.Error(), "loopback address such as 127.0.0.1")) {
+			t.Errorf("%s: %v", host, err)
+		}
+	}
+}

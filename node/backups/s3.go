@@ -45,8 +45,10 @@ func newStore(s Target) (*objectStore, error) {
 
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	switch {
-	case u.Scheme != "https" && !(u.Scheme == "http" && net.ParseIP(u.Hostname()).IsLoopback()), u.Host == "", bucket == "", u.User != nil, u.RawQuery != "":
+	case u.Scheme != "https" && u.Scheme != "http", u.Host == "", bucket == "", u.User != nil, u.RawQuery != "":
 		return nil, errS3Address
+	case u.Scheme == "http" && !net.ParseIP(u.Hostname()).IsLoopback():
+		return nil, errors.New("s3 must begin with https://, unless its host is a loopback address such as 127.0.0.1; the name localhost does not count")
 	case !path.IsAbs(s.CredentialsFile):
 		return nil, errors.New("credentials_file must be the absolute path of a file with the access key of the S3 store")
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):
