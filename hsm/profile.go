@@ -141,6 +141,9 @@ const (
 // OnCard reports whether the tokens are smart cards, whose login a second process could end.
 func (p Profile) OnCard() bool { return p.cache == cachesOnCard }
 
+// OverwritesToken reports whether C_Finalize replaces the token with the process's own copy of it.
+func (p Profile) OverwritesToken() bool { return p.cache == oneProcess }
+
 // Sessions returns how many signatures a token is asked for at once.
 func (p Profile) Sessions() int {
 	if p.Networked {

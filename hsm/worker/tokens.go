@@ -76,6 +76,10 @@ func (w *worker) names() (hsm.Info, error) {
 
 // close lets the module write what it holds back. No call is inside it any more.
 func (w *worker) close() {
+	if w.profile.OverwritesToken() && !w.usesTokens.Load() { // it would erase the keys that the token's user has created meanwhile
+		return
+	}
+
 	if w.lib != nil {
 		for slot := range w.lib.cards.Range {
 			w.lib.disconnectCard(slot)

@@ -46,6 +46,8 @@ type shared struct {
 	described     atomic.Pointer[hsm.Info] // the last result of describe
 	testStops     atomic.Uint64            // counts the requests to stop self-tests
 
+	usesTokens atomic.Bool // this is the module's own child, and it has done more than describe the module
+
 	tests runningTests
 
 	// generatedInDomain has the public keys of the keys that were created with the protection of a domain.
@@ -90,8 +92,14 @@ func (w *worker) handle(op string, decode func(any) error) (any, error) {
 	if w.lib == nil && op != hsm.OpOpen {
 		return nil, &hsm.Error{Code: hsm.Down, Detail: "no module is loaded"}
 	}
+	if !describing[op] && w.epoch > 0 { // temporary second children have the epoch 0
+		w.usesTokens.Store(true)
+	}
 	return f(w, decode)
 }
+
+// describing are the operations that only describe the module.
+var describing = map[string]bool{hsm.OpOpen: true, hsm.OpInfo: true, hsm.OpProbe: true, hsm.OpDatabase: true}
 
 var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpOpen:      operation((*worker).openModule),
