@@ -53,8 +53,9 @@ program deletes on one node is deleted on the others after this time, unless som
 as destroying and removing keys, and the mode automatic or approval.
 
 --non-extractable orders each key to become non-extractable as soon as all participating nodes
-have it, on at least two tokens. In the modes files and device, the orders keep waiting. Once a key is
-non-extractable, Keyferry can never copy it again, not even to a new node or a backup.
+have it, on at least two tokens. It needs the mode automatic or approval. Copies in NSS stay
+extractable, because NSS does not enforce the change. Once a key is non-extractable, Keyferry can
+never copy it again, not even to a new node or a backup.
 --non-extractable=false withdraws the orders of this setting that no node has carried out.
 
 With --backup-first, a key also waits for a backup on another machine. That backup is its last: it
