@@ -7,6 +7,21 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
+// The warning names each setting that prevents the switch which it advises.
+func TestOldCopyWarningNamesObstacles(t *testing.T) {
+	for name, p := range map[string]fsm.SyncPolicy{
+		"non-extractable keys":       {Seal: true},
+		"deletions":                  {Deletions: 60},
+		"data objects":               {Data: true},
+		"certificates without a key": {Certificates: true},
+	} {
+		p.Mode = fsm.ByHand
+		if err := fsm.CheckSync(p); err == nil || !strings.Contains(OldCopyWarning("a"), name) {
+			t.Errorf("%s: the switch gives %v, and the warning is %q", name, err, OldCopyWarning("a"))
+		}
+	}
+}
+
 func TestUnmarkedTokens(t *testing.T) {
 	plain := fsm.Wrapping{}
 	device := fsm.Wrapping{Family: "yubihsm"}
