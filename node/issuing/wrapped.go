@@ -125,7 +125,7 @@ func importedAES(n *NewKey) (hsm.Key, error) {
 	case n.Kind != "" && n.Kind != fsm.UseOther:
 		return hsm.Key{}, fieldError{"use", invalid("an AES key cannot be for a CA or an OCSP responder")}
 	case n.Escrow:
-		return hsm.Key{}, fieldError{"escrow", invalid("only private keys can be in escrow: import the AES key without it")}
+		return hsm.Key{}, fieldError{"escrow", invalid(`AES keys cannot be imported with escrow: import the key without it, then use "keyferry escrow add"`)}
 	}
 
 	n.Kind = fsm.UseOther
