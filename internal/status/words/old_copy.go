@@ -30,7 +30,7 @@ func OldCopyWarning(nodes ...string) string {
 		return ""
 	}
 	return "Keyferry cannot recognize an old copy of the token on " + And(nodes) + ", so other nodes would take its old names and certificates. " +
-		"Before you restore it with the HSM's own tools, switch the slot to package files. " +
-		"That mode is refused until you switch off the slot's settings for non-extractable keys, deletions, data objects and certificates without a key. " +
+		"Before you restore it with the HSM's own tools, switch the slot to package files, " +
+		"with the settings for non-extractable keys, deletions, data objects and certificates without a key turned off. " +
 		"Correct the names and certificates before you switch back."
 }
