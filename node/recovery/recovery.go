@@ -198,8 +198,8 @@ func remains(s *fsm.State, status cluster.Status, here string, reach cluster.Rea
 		v.Obstacle = "a majority of the nodes is running. The alerts say what keeps them apart, and how to correct that"
 	case up > len(status.Voters)/2:
 		v.Obstacle = "a majority of the nodes is online. They choose a leader within seconds, if they can reach each other. " +
-			"But a repaired node that still waits for the cluster's data does not vote while another node is offline. " +
-			"If the offline nodes are permanently lost, stop the daemon of the repaired node, and try again"
+			"But a repaired node that waits for the cluster's data does not vote while another node is offline: " +
+			"if that one is permanently lost, stop the daemon of the repaired node, and try again"
 	}
 
 	v.countPending(s)
