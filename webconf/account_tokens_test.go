@@ -236,7 +236,7 @@ func TestTokenPages(t *testing.T) {
 			return "none"
 		}
 
-		if refusal := guess(func(int) string { return "carl" }); !strings.Contains(refusal, "account is locked") {
+		if refusal := guess(func(int) string { return "carl" }); !strings.Contains(refusal, "too many wrong passwords") {
 			t.Errorf("guesses at one account: %s", refusal)
 		}
 		if refusal := guess(func(try int) string { return fmt.Sprint("nobody", try) }); !strings.Contains(refusal, "too many attempts") {
