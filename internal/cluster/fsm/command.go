@@ -219,7 +219,7 @@ func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
 	acts = append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actVanished, actLoss, actRestored, actSuspended, actOrderRefused, NoteWrongCard)
 	acts = append(acts, ActCountGap, ActUseLimit)
-	return slices.Concat(acts, noteActs, hsmNotes, []string{actKeysGone, actKeysBack})
+	return slices.Concat(acts, noteActs, hsmNotes, []string{actKeysGone, actKeysBack, actKeysGivenUp})
 }
 
 // permission is what the actor of cmd needs.
@@ -324,6 +324,7 @@ func Next(s *State, index uint64, e *LogEntry) (*State, error) {
 		return &next, refusal
 	}
 	next.trackKeys(s, e.Command, m)
+	next.trackGivenUp(s, m)
 	next.trackSeals(s, e.Command, m)
 	next.endExpiredExports(m)
 	return &next, nil

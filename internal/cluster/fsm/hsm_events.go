@@ -29,7 +29,8 @@ const (
 	NoteTokenWorks  = "hsm.token-ok"
 	NoteModuleWorks = "hsm.module-ok"
 
-	actKeysBack = "hsm.keys-back"
+	actKeysBack    = "hsm.keys-back"
+	actKeysGivenUp = "hsm.keys-given-up"
 )
 
 var hsmNotes = []string{NoteTokenErased, NoteTokenGone, NoteTokenError, NoteTokenLocked, NoteTokenRefuses, NoteTokenFinalTry, NoteModuleFailed,

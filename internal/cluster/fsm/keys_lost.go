@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/cow"
 )
 
 // This file logs keys that disappear from a token without an order, whether or not other tokens still have them. A wipe can reach the
@@ -72,16 +74,11 @@ func (s *State) removedOn(slot string, nodes []string, key Held) bool {
 	})
 }
 
-// welcomeKeys forgets the lost keys that a report lists again, and logs the end of each loss whose keys are all back or destroyed.
+// welcomeKeys forgets the lost keys that a report lists again, and logs the end of each loss whose last key is among them.
 func (s *State) welcomeKeys(c *ReportKeys, held *Inventory, m Meta) {
 	back := map[string]bool{}
-	losses := map[uint64]bool{}
 	for _, h := range c.Put {
-		seq, logged := held.Lost[h.Fingerprint]
-		if logged {
-			losses[seq] = true
-		}
-		if logged || held.Unlogged[h.Fingerprint] {
+		if _, logged := held.Lost[h.Fingerprint]; logged || held.Unlogged[h.Fingerprint] {
 			back[h.Fingerprint] = true
 		}
 	}
@@ -90,17 +87,64 @@ func (s *State) welcomeKeys(c *ReportKeys, held *Inventory, m Meta) {
 	}
 
 	held.Unlogged = orNil(withoutAll(held.Unlogged, back))
-	held.Lost = orNil(withoutAll(held.Lost, back))
-	for fp, seq := range held.Lost {
-		if _, destroyed := s.Destruction(c.Slot, fp); !destroyed {
-			delete(losses, seq)
+	for _, seq := range held.forgetLost(back) {
+		s.record(m, Entry{Act: actKeysBack, Object: "slot/" + c.Slot, Result: Done,
+			Detail: fmt.Sprintf("the token of node/%s has the keys of entry %d again, except any that were destroyed or confirmed as lost", m.Node, seq)})
+	}
+}
+
+// trackGivenUp forgets the lost keys that can no longer come back, and logs the end of each loss whose last key is among them. It runs after
+// each command, because a key can also be destroyed before its loss is logged.
+func (s *State) trackGivenUp(before *State, m Meta) {
+	if before.Protocol() < ProtocolHSMEvents || len(s.Destroyed) == 0 {
+		return
+	}
+
+	sameOrders := cow.Same(before.Destroyed, s.Destroyed)
+	for _, slot := range sorted(s.Keys) {
+		if sameOrders && cow.Same(before.Keys[slot], s.Keys[slot]) {
+			continue
+		}
+		for _, node := range sorted(s.Keys[slot]) {
+			s.giveUpKeys(slot, node, m)
+		}
+	}
+}
+
+// giveUpKeys is trackGivenUp for the token of one node. A key stays lost while the order to destroy it can be withdrawn.
+func (s *State) giveUpKeys(slot, node string, m Meta) {
+	inv := s.Keys[slot][node]
+	ended := map[string]bool{}
+	for fp := range inv.Lost {
+		if d, ordered := s.Destruction(slot, fp); ordered && (!d.Untouched() || !s.listsKey(slot, fp)) {
+			ended[fp] = true
+		}
+	}
+	if len(ended) == 0 {
+		return
+	}
+
+	for _, seq := range inv.forgetLost(ended) {
+		s.record(m, Entry{Act: actKeysGivenUp, Object: "slot/" + slot, Result: Done,
+			Detail: fmt.Sprintf("the keys of entry %d that the token of node/%s still lacks were destroyed or confirmed as lost", seq, node)})
+	}
+	s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
+}
+
+// forgetLost removes keys from i.Lost. It returns the audit entries of the losses that then have no key left, in order.
+func (i *Inventory) forgetLost(keys map[string]bool) []uint64 {
+	ended := map[uint64]bool{}
+	for fp := range keys {
+		if seq, logged := i.Lost[fp]; logged {
+			ended[seq] = true
 		}
 	}
 
-	for _, seq := range slices.Sorted(maps.Keys(losses)) {
-		s.record(m, Entry{Act: actKeysBack, Object: "slot/" + c.Slot, Result: Done,
-			Detail: fmt.Sprintf("the token of node/%s has the keys of entry %d again, except any that were destroyed since", m.Node, seq)})
+	i.Lost = orNil(withoutAll(i.Lost, keys))
+	for _, seq := range i.Lost {
+		delete(ended, seq)
 	}
+	return slices.Sorted(maps.Keys(ended))
 }
 
 // logLosses writes one entry for the unlogged keys of the reporting node's token, including those that other nodes have reported for it.
@@ -124,7 +168,7 @@ func (s *State) logLosses(slot string, m Meta) {
 
 	inv := s.Keys[slot][m.Node]
 	lost := map[string]uint64{}
-	if len(inv.Lost)+len(keys) <= maxGone { // otherwise the end of earlier losses is not logged
+	if len(inv.Lost)+len(keys) <= maxKeys { // otherwise the end of earlier losses is not logged
 		maps.Copy(lost, inv.Lost)
 	}
 	for _, g := range keys {

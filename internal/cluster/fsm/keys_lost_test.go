@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -57,6 +58,44 @@ func TestLossIsOneEntry(t *testing.T) {
 	s = play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-3")}}})
 	if list := hsmEntries(s); len(list) != 2 || list[1].Act != actKeysBack || list[1].Alert != "" || s.Keys["payments"]["node2"].Lost != nil {
 		t.Errorf("with all keys back, the entries are %+v", list)
+	}
+}
+
+func TestEachLossEndsOnce(t *testing.T) {
+	gone := node2Loses("key-1", "key-2")
+	vanish := step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-1", "key-2"}}}
+	confirm := func(keys ...string) step {
+		return step{"node1", anna, &ConfirmLoss{Slot: "payments", Keys: keys, Reason: "a test"}}
+	}
+	back := node2Gains(testHeld("key-2"))
+	order := step{"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: testHeld("key-1").Label}}
+	destroyed := step{"node1", daemon1, &ReportDestroyed{Slot: "payments", Key: "key-1"}}
+	withdraw := step{"node1", anna, &WithdrawDestruction{Slot: "payments", Key: "key-1"}}
+
+	for name, c := range map[string]struct {
+		before []step
+		last   step
+		end    string
+	}{
+		"confirmed as lost":     {[]step{gone, node2IsQuiet, vanish, confirm("key-1")}, confirm("key-2"), actKeysGivenUp},
+		"the last is destroyed": {[]step{gone, node2IsQuiet, back, order}, destroyed, actKeysGivenUp},
+		"the last comes back":   {[]step{gone, node2IsQuiet, order, destroyed}, back, actKeysBack},
+		"a withdrawn order":     {[]step{gone, node2IsQuiet, back, order, withdraw}, node2Gains(testHeld("key-1")), actKeysBack},
+		"before it is logged":   {[]step{gone, vanish, confirm("key-1", "key-2")}, node2IsQuiet, actKeysGivenUp},
+	} {
+		s := playLosing(t, twoTokens(t), c.before...)
+		if list := hsmEntries(s); len(list) > 1 {
+			t.Errorf("%s: before the last step, the entries are %+v", name, list)
+		}
+
+		s = playLosing(t, s, c.last, node2IsQuiet)
+		list := hsmEntries(s)
+		if len(list) != 2 || s.Keys["payments"]["node2"].Lost != nil {
+			t.Fatalf("%s: the entries are %+v", name, list)
+		}
+		if e := list[1]; e.Act != c.end || e.Alert != "" || e.Slots != ListOf("payments") || !strings.Contains(e.Detail, fmt.Sprintf("entry %d ", list[0].Seq)) {
+			t.Errorf("%s: the loss ends with %+v", name, e)
+		}
 	}
 }
 

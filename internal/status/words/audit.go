@@ -126,6 +126,7 @@ var actWords = map[string]string{
 	"note":                 "Event of a node recorded",
 	"hsm.keys-gone":        "Keys gone from a token without an order",
 	"hsm.keys-back":        "Lost keys back on their token",
+	"hsm.keys-given-up":    "Lost keys given up",
 	"hsm.token-erased":     "Token erased",
 	"hsm.token-gone":       "Token gone",
 	"hsm.token-error":      "Token reports an error",
