@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -265,24 +264,7 @@ func (a *Approvals) SetPolicy(ctx context.Context, actor fsm.Actor, act string, 
 
 // PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
 func (a *Approvals) PutPolicy(ctx context.Context, actor fsm.Actor, policy *fsm.SetPolicy) error {
-	if err := checkBeforeAsking(a.h.State(), policy, actor, a.h.Name()); err != nil {
-		return err
-	}
 	return a.h.Apply(ctx, policy, actor)
-}
-
-// checkBeforeAsking refuses a policy that would wait for approval, only to fail after the last one. All other refusals are left to the
-// cluster, which records them.
-func checkBeforeAsking(s *fsm.State, policy *fsm.SetPolicy, actor fsm.Actor, node string) error {
-	if fsm.Validate(policy, actor) != nil {
-		return nil
-	}
-
-	preview, err := s.Preview(policy, actor, []string{node}, nil, time.Now())
-	if !preview.Waits || !errors.Is(err, fsm.Conflict) {
-		return nil
-	}
-	return s.ConcealRefusal(err, actor)
 }
 
 // RemovePolicy removes a policy. replaces is as for SetPolicy.

@@ -77,10 +77,8 @@ func TestSignedApprovals(t *testing.T) {
 	heidi := newDevice("heidi's")
 	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: vera.passkey()}})
 	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
-	few := play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
-	if a := few.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-passkeys" ||
-		!strings.HasPrefix(a.Result, "1 other account with the role auditor") {
-		t.Fatalf("a policy that nobody can satisfy: %+v", a)
+	if _, err := try(t, s, step{"node1", anna, signed}); err == nil || !strings.HasPrefix(err.Error(), "1 other account with the role auditor") {
+		t.Fatalf("a policy that nobody can satisfy: %v", err)
 	}
 
 	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: heidi.passkey()}})

@@ -172,6 +172,17 @@ func (c *SetPolicy) validate() error {
 		checkSlotPolicy(c.Slot, c.Act, c.Role))
 }
 
+// protocolImpossiblePolicies is the first protocol that refuses an impossible policy before its approval is requested.
+const protocolImpossiblePolicies = 7
+
+// allowed runs before policies are checked, so that nobody approves a policy that would then be refused.
+func (c *SetPolicy) allowed(s *State, m Meta) error {
+	if s.Protocol() < protocolImpossiblePolicies {
+		return nil
+	}
+	return c.apply(s.scratchCopy(), m)
+}
+
 func (c *SetPolicy) apply(s *State, m Meta) error {
 	p := Policy{Act: c.Act, Needs: c.Needs, Role: c.Role, Set: m.Time, By: m.Actor.String(), Version: s.Index, Signed: c.Signed, Slot: c.Slot}
 	if c.Slot != "" {
