@@ -4,15 +4,27 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 )
 
 // ReadSnapshot reads what WriteSnapshot wrote. It takes at most maxSnapshot bytes, and nothing that it does not
 // know: a State with something left out would differ from the others'.
-func ReadSnapshot(from io.Reader) (*State, error) {
-	limited := &io.LimitedReader{R: from, N: maxSnapshot}
-	lines := bufio.NewScanner(limited)
+func ReadSnapshot(from io.Reader) (*State, error) { return readSnapshot(from, maxSnapshot) }
+
+func readSnapshot(from io.Reader, limit int64) (*State, error) {
+	limited := &io.LimitedReader{R: from, N: limit + 1}
+	s, err := readRecords(limited)
+	if limited.N == 0 { // the limit has cut a record off, which looks like damage
+		return nil, Errorf(Full, "the snapshot is too large: it has more than %d GiB. Remove unused slots or nodes on a node that still runs, "+
+			"and let this node join again; or restore an earlier backup", limit>>30)
+	}
+	return s, err
+}
+
+func readRecords(from io.Reader) (*State, error) {
+	lines := bufio.NewScanner(from)
 	lines.Buffer(make([]byte, 0, 64<<10), maxRecord)
 	r := reader{state: new(State)}
 	for n := 0; lines.Scan(); n++ {
@@ -22,6 +34,9 @@ func ReadSnapshot(from io.Reader) (*State, error) {
 		if err := r.record(n, lines.Bytes()); err != nil {
 			return nil, Errorf(Internal, "the snapshot is damaged or of a newer version, at record %d: %v", n, err)
 		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return nil, Errorf(Internal, "the snapshot cannot be read: one of its records has more than %d MiB", maxRecord>>20)
 	}
 	if err := lines.Err(); err != nil {
 		return nil, Errorf(Internal, "the snapshot cannot be read: %v", err)

@@ -2,23 +2,51 @@ package fsm
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"io"
 	"slices"
+	"strings"
 )
+
+// snapshotLimits bounds the bytes of a snapshot, and those of each record in it.
+type snapshotLimits struct{ total, record int64 }
 
 // recordWriter writes records until one fails.
 type recordWriter struct {
-	enc   *json.Encoder
-	count int
-	err   error
+	out    io.Writer
+	limits snapshotLimits
+	line   bytes.Buffer
+	enc    *json.Encoder // writes to line
+	count  int
+	size   int64
+	err    error
 }
 
 func (w *recordWriter) put(r record) {
 	if w.err == nil {
-		w.err = w.enc.Encode(r)
+		w.err = w.write(r)
 		w.count++
 	}
+}
+
+func (w *recordWriter) write(r record) error {
+	if err := w.enc.Encode(r); err != nil {
+		return err
+	}
+
+	n := int64(w.line.Len())
+	w.size += n
+	switch {
+	case n > w.limits.record:
+		return Errorf(Internal, "no node could read a snapshot of the cluster's data: its record %q has more than %d MiB",
+			strings.TrimSpace(r.Type+" "+r.Key+" "+r.Node), w.limits.record>>20)
+	case w.size > w.limits.total:
+		return Errorf(Full, "the cluster's data is too large for a snapshot, which can have %d GiB: remove unused slots or nodes", w.limits.total>>30)
+	}
+
+	_, err := w.line.WriteTo(w.out)
+	return err
 }
 
 // putAll writes one record per entry of m, in the order of its keys.
@@ -28,10 +56,16 @@ func putAll[V any](w *recordWriter, kind string, m map[string]V) {
 	}
 }
 
-// WriteSnapshot writes the canonical form of s.
+// WriteSnapshot writes the canonical form of s. It fails if that is too large for ReadSnapshot, so that a snapshot which cannot be read
+// never replaces the log or a backup.
 func WriteSnapshot(s *State, to io.Writer) error {
+	return writeSnapshot(s, to, snapshotLimits{total: maxSnapshot, record: maxRecord})
+}
+
+func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
 	out := bufio.NewWriter(to)
-	w := &recordWriter{enc: json.NewEncoder(out)}
+	w := &recordWriter{out: out, limits: limits}
+	w.enc = json.NewEncoder(&w.line)
 
 	w.put(record{Type: "format", Value: s.format()})
 	w.put(record{Type: "index", Value: s.Index})

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -97,7 +98,7 @@ type Info struct {
 // Hash; where they have not, replication is broken.
 func (s *State) Hash() string {
 	h := sha256.New()
-	if err := WriteSnapshot(s, h); err != nil {
+	if err := writeSnapshot(s, h, snapshotLimits{total: math.MaxInt64, record: math.MaxInt64}); err != nil {
 		panic("cluster: a state that cannot be encoded: " + err.Error()) // a hash does not fail to write
 	}
 	return hex.EncodeToString(h.Sum(nil))
