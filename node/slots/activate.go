@@ -428,14 +428,15 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	software := s.software(rec.Module, rec.Serial) && s.h.State().Protocol() >= protocolLevels
 
 	noDestroy := s.noDestroy(rec.Module, rec.Serial)
+	noSeal := s.noSeal(rec.Module, rec.Serial)
 	var err error
 	switch {
 	case !rec.Told || !ok || rec.ahead(known):
 		err = s.putSeat(ctx, t)
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || (rec.Receiver != "" && known.Receiver != rec.Receiver),
-		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
+		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy, noSeal && !known.NoSeal:
 		report := &fsm.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
-			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, Manual: rec.Mode == fsm.Manual}
+			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, NoSeal: noSeal, Manual: rec.Mode == fsm.Manual}
 		s.h.State().Spare(report)
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}

@@ -181,6 +181,14 @@ func (s *table) noDestroy(module, serial string) bool {
 	return seat.NoDestroy
 }
 
+// noSeal reports whether a token is known not to enforce CKA_EXTRACTABLE, and the protocol can record that.
+func (s *table) noSeal(module, serial string) bool {
+	mod, err := s.around.Module(module)
+	seat := fsm.Seat{NoSeal: err == nil && mod.Token(serial).Profile().NoSeal}
+	s.h.State().Spare(&seat)
+	return seat.NoSeal
+}
+
 // unsupported is hsm.Token.Unsupported for an open slot. The caller holds table.mu.
 func (s *table) unsupported(t *seat) int {
 	mod, err := s.around.Module(t.rec.Module)

@@ -508,6 +508,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
 		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
+		NoSeal: s.noSeal(rec.Module, rec.Serial),
 	}}
 	if rec.Returns {
 		put.Restrictions = rec.Restrictions

@@ -37,6 +37,7 @@ func domainsAll(s *State) {
 	seat.NotReceived = "Ed25519"
 	seat.NotBackedUp = "Ed25519"
 	seat.NoCertificates = true
+	seat.NoSeal = true
 	slot.WrappingKeys = []WrappingKey{{"1", "yubihsm:0010", "Ann", []byte{1}, []byte{2}, epoch, "anna", true}}
 	slot.Seats = with(slot.Seats, "node1", seat)
 	s.Slots = with(s.Slots, "payments", slot)

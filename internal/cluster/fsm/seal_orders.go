@@ -39,6 +39,15 @@ type SealOrder struct {
 	Begun bool `json:"begun,omitempty"` // a copy is or was non-extractable, so a change of settings or rights does not withdraw the order
 }
 
+// CannotSeal reports whether the keys on a token stay extractable despite an order. Devices that copy keys under their owner's wrapping
+// key do not allow the change, and other modules do not enforce it.
+func (s Seat) CannotSeal() bool { return s.NoSeal || s.Family != "" }
+
+// UnableToSeal returns the participating nodes whose tokens cannot seal keys, in order. It includes tokens that wait for admission.
+func (s Slot) UnableToSeal() []string {
+	return slices.DeleteFunc(sorted(s.Seats), func(node string) bool { return !s.Seats[node].CannotSeal() || !s.Sync.Takes(node) })
+}
+
 // SealOrderOf returns the order to seal a key. It includes one that is not stored yet, as during an upgrade.
 func SealOrderOf(s *State, label string, key Held) (order SealOrder, ordered bool) {
 	sync := s.Labeled(label).Sync

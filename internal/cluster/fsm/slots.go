@@ -58,6 +58,7 @@ type Seat struct {
 	Software bool `json:"software,omitempty" since:"3"` // the node reports that the keys are files, so Level is 1
 
 	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // the node reports that the module cannot destroy keys
+	NoSeal    bool `json:"no_seal,omitempty" since:"7"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
 
 	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
 
@@ -282,6 +283,7 @@ type ReportSeat struct {
 	Software bool `json:"software,omitempty" since:"3"` // its keys are files; false: as it was
 
 	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // its module cannot destroy keys; false: as it was
+	NoSeal    bool `json:"no_seal,omitempty" since:"7"`    // its module does not enforce CKA_EXTRACTABLE; false: as it was
 
 	Manual bool `json:"manual,omitempty" since:"6"` // CodeSince is that of a code which people have
 }
@@ -302,6 +304,7 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	old := seat
 	seat.State, seat.Reason, seat.CodeFacts, seat.Wrapping, seat.Next = c.State, c.Reason, c.CodeFacts, c.Wrapping, c.Next
 	seat.Software, seat.NoDestroy = seat.Software || c.Software, seat.NoDestroy || c.NoDestroy
+	seat.NoSeal = seat.NoSeal || c.NoSeal
 	seat.Waits = seat.Waits || seat.Kept && !old.Kept && s.Protocol() >= protocolLasting && !s.choosesMode(c.Slot, m.Node)
 	if c.Manual && seat.Mode == Manual && c.CodeSince.Before(old.CodeSince) { // a snapshot may have brought a replaced code back
 		seat.Waits = true
