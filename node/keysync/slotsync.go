@@ -31,6 +31,8 @@ type SlotSync struct {
 	Objects []DataObject `json:"data_objects,omitempty"` // the public data objects, if they are copied
 
 	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are made non-extractable once they are backed up
+
+	StayExtractable []string `json:"stay_extractable_on,omitempty"` // nodes whose HSMs cannot make keys non-extractable, although that is ordered
 }
 
 // Policy returns the synchronization policy of a slot.
@@ -44,7 +46,10 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
 		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
 	v.Mode = cmp.Or(v.Mode, fsm.ByHand)
-	for _, o := range sealing.Orders(s, label) {
+
+	orders := sealing.Orders(s, label)
+	v.StayExtractable = sealing.StayExtractable(slot, orders)
+	for _, o := range orders {
 		if o.WaitsOnlyForBackup() {
 			v.AwaitBackup++
 		}
@@ -135,7 +140,7 @@ func (y *Decisions) normalizePolicy(label string, p fsm.SyncPolicy) (fsm.SyncPol
 	}
 
 	if why := sealing.Unable(slot, p); why != "" && p.Seal && !slot.Sync.Seal {
-		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: %s. Create a key as non-extractable if it needs no copy or backup", label, why)
+		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: %s", label, why)
 	}
 
 	for _, name := range p.Nodes {

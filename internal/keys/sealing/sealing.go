@@ -38,6 +38,7 @@ type Order struct {
 	fsm.SealOrder
 	Name  string      // the label of the key, or else its ID or fingerprint
 	Nodes []string    // those that are to seal their copies; empty if no copy can be sealed
+	Stays []string    // those that have or will get an extractable copy, on a token that cannot seal it
 	Waits []Condition // the conditions that are not met
 }
 
@@ -104,6 +105,19 @@ func Due(s *fsm.State, label, node string) (prints []string) {
 	return prints
 }
 
+// StayExtractable returns the nodes whose tokens cannot carry out some orders of a slot, or those that its settings will give.
+func StayExtractable(slot fsm.Slot, orders []Order) (nodes []string) {
+	if slot.Sync.Seal {
+		nodes = slot.UnableToSeal()
+	}
+	for _, o := range orders {
+		nodes = append(nodes, o.Stays...)
+	}
+
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 // slotFacts is what the orders of a slot have in common.
 type slotFacts struct {
 	s            *fsm.State
@@ -166,6 +180,7 @@ func evaluate(s *fsm.State, label string, keys fsm.KeyList) (orders []Order) {
 	saved := catalog.SavedElsewhere(s, label)
 	for i, o := range orders {
 		orders[i].Nodes = f.sealers(o.SealOrder)
+		orders[i].Stays = f.unable(o.SealOrder)
 		orders[i].Waits = f.awaitedCopies(o.SealOrder, keys.Get(o.Key))
 		needsBackup := o.Backup || (f.tokens < 2 && o.Tokens < 2) // a key is never sealed on its only token without a backup
 		if needsBackup && !saved(o.Key) {
@@ -177,13 +192,30 @@ func evaluate(s *fsm.State, label string, keys fsm.KeyList) (orders []Order) {
 	return orders
 }
 
-// sealers returns the nodes that are to seal their copies of a key. Devices that copy keys under their owner's wrapping key cannot.
+// sealers returns the nodes that are to seal their copies of a key.
 func (f slotFacts) sealers(o fsm.SealOrder) []string {
 	return slices.DeleteFunc(slices.Clone(f.holders), func(node string) bool {
 		h := f.s.Keys[o.Slot][node].List().Get(o.Key)
 		concerned := o.Cause == fsm.SealForRestore || (h.Obstacle == "" && slices.Contains(f.participants, node))
-		return !h.Extractable || !concerned || f.slot.Seats[node].Family != ""
+		return !h.Extractable || !concerned || f.slot.Seats[node].CannotSeal()
 	})
+}
+
+// unable returns the nodes on which a key stays extractable, because their tokens cannot seal it.
+func (f slotFacts) unable(o fsm.SealOrder) (nodes []string) {
+	for node, seat := range f.slot.Seats {
+		if !seat.CannotSeal() {
+			continue
+		}
+
+		h, has := f.s.Keys[o.Slot][node].List().Lookup(o.Key)
+		if h.Extractable || (!has && f.slot.Takes(node)) {
+			nodes = append(nodes, node)
+		}
+	}
+
+	slices.Sort(nodes)
+	return nodes
 }
 
 // awaitedCopies returns the unmet conditions that ensure that each token which is to get a key has it.

@@ -127,3 +127,76 @@ func TestNoSealWithoutAnOrder(t *testing.T) {
 		}
 	}
 }
+
+// inNSS puts the tokens of some nodes in a module that does not enforce CKA_EXTRACTABLE.
+func inNSS(nodes ...string) change {
+	return func(s *fsm.State) {
+		for _, node := range nodes {
+			seat := s.Slots[slot].Seats[node]
+			seat.NoSeal = true
+			s.Slots[slot].Seats[node] = seat
+		}
+	}
+}
+
+func TestTokenThatCannotSeal(t *testing.T) {
+	atOnce := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
+	withoutNode2 := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}})
+	restore := ordered(fsm.SealForRestore, 1)
+	sealedOnNode1 := func(s *fsm.State) {
+		h := key
+		h.Extractable = false
+		s.Keys[slot]["node1"].Keys[key.Fingerprint] = h
+	}
+
+	const (
+		stays = "it stays extractable on node2, because the HSM of node2 does not enforce CKA_EXTRACTABLE"
+		ready = "it becomes so on node1 as soon as the slot is active there. Even then, " + stays
+	)
+	for _, c := range []struct {
+		name  string
+		state *fsm.State
+		want  string
+	}{
+		{"the setting", stateWith(2, inNSS("node2"), atOnce), ready},
+		{"a client", stateWith(2, inNSS("node2"), ordered(fsm.SealForClient, 2)), ready},
+		{"a restore", stateWith(2, inNSS("node2"), restore), ready},
+		{"it does not participate", stateWith(2, inNSS("node2"), restore, withoutNode2), ready},
+		{"it has no copy yet", stateWith(2, inNSS("node2"), atOnce, missingOnNode2), "it waits for a verified copy on node2. Even then, " + stays},
+		{"the other node has sealed the key", stateWith(2, inNSS("node2"), atOnce, sealedOnNode1), stays},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			order, _ := OrderOf(c.state, slot, key.Fingerprint)
+			if got := order.Progress(c.state); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if due := Due(c.state, slot, "node2"); len(due) > 0 {
+				t.Errorf("node2 tries to seal %v", due)
+			}
+			if due := len(Due(c.state, slot, "node1")) > 0; due != (c.want == ready) {
+				t.Errorf("node1 seals the key: %t", due)
+			}
+			if got := StayExtractable(c.state.Slots[slot], Orders(c.state, slot)); !slices.Equal(got, []string{"node2"}) {
+				t.Errorf("keys stay extractable on %v, want node2", got)
+			}
+		})
+	}
+}
+
+func TestUnable(t *testing.T) {
+	mixed := stateWith(3, inNSS("node2")).Slots[slot]
+	p := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+	for _, want := range []string{"the HSM of node2 does not enforce CKA_EXTRACTABLE", "Move the slot to another HSM on node2"} {
+		if got := Unable(mixed, p); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	p.Nodes = []string{"node1", "node3"}
+	if got := Unable(mixed, p); got != "" {
+		t.Errorf("without node2: %q", got)
+	}
+	if got := StayExtractable(mixed, nil); len(got) > 0 {
+		t.Errorf("without the setting or an order, %v are named", got)
+	}
+}

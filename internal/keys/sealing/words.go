@@ -1,6 +1,7 @@
 package sealing
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -53,15 +54,23 @@ func Awaited(waits []Condition) string {
 // Progress says why the key of an order is still extractable.
 func (o Order) Progress(s *fsm.State) string {
 	slot := s.Slots[o.Slot]
-	switch why := Unable(slot, slot.Sync); {
-	case len(o.Nodes) == 0 && why != "":
-		return why + ", so copies there stay extractable"
-	case len(o.Nodes) == 0:
-		return "the copies that are still extractable are on tokens that do not participate, or that cannot send them"
-	case len(o.Waits) > 0:
-		return "it waits for " + Awaited(o.Waits) + o.lookalikeNote(slot)
+	stays := ""
+	if len(o.Stays) > 0 {
+		stays = "it stays extractable on " + text.Some(o.Stays, maxNodes) + ", because " + inability(slot, o.Stays[0])
 	}
-	return "it becomes so on " + text.Some(o.Nodes, maxNodes) + " as soon as the slot is active there"
+
+	next := "it becomes so on " + text.Some(o.Nodes, maxNodes) + " as soon as the slot is active there"
+	switch {
+	case len(o.Nodes) == 0:
+		return cmp.Or(stays, "the copies that are still extractable are on tokens that do not participate, or that cannot send them")
+	case len(o.Waits) > 0:
+		next = "it waits for " + Awaited(o.Waits) + o.lookalikeNote(slot)
+	}
+
+	if stays != "" {
+		return next + ". Even then, " + stays
+	}
+	return next
 }
 
 // lookalikeNote explains why the order waits for a second token although the slot seems to have several. It is empty otherwise.
@@ -77,12 +86,25 @@ func (o Order) lookalikeNote(slot fsm.Slot) string {
 	return " (the tokens of " + text.Some(nodes, maxNodes) + " count as one, because they have the same serial number and nothing else tells them apart)"
 }
 
-// Unable returns why a token that participates under some settings cannot seal keys, or "".
+// Unable returns why a token that participates under some settings cannot seal keys, and what to do instead. It is empty if all can.
 func Unable(slot fsm.Slot, p fsm.SyncPolicy) string {
-	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
-		if family := slot.Seats[node].Family; family != "" && p.Takes(node) {
-			return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
-		}
+	slot.Sync = p
+	nodes := slot.UnableToSeal()
+	if len(nodes) == 0 {
+		return ""
 	}
-	return ""
+
+	why := inability(slot, nodes[0])
+	if slot.Seats[nodes[0]].Family != "" {
+		return why + ". Create a key as non-extractable if it needs no copy or backup"
+	}
+	return why + ", so keys could still be copied from it. Move the slot to another HSM on " + text.Some(nodes, maxNodes) + ", or remove it there"
+}
+
+// inability says why the token of a node cannot seal keys.
+func inability(slot fsm.Slot, node string) string {
+	if family := slot.Seats[node].Family; family != "" {
+		return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
+	}
+	return "the HSM of " + node + " does not enforce CKA_EXTRACTABLE"
 }

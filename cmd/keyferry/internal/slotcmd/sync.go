@@ -53,9 +53,9 @@ program deletes on one node is deleted on the others after this time, unless som
 as destroying and removing keys, and the mode automatic or approval.
 
 --non-extractable orders each key to become non-extractable as soon as all participating nodes
-have it, on at least two tokens. It needs the mode automatic or approval. Copies in NSS stay
-extractable, because NSS does not enforce the change. Once a key is non-extractable, Keyferry can
-never copy it again, not even to a new node or a backup.
+have it, on at least two tokens. It needs the mode automatic or approval. It is refused if a
+participating token is in NSS, which does not enforce the change. Once a key is non-extractable,
+Keyferry can never copy it again, not even to a new node or a backup.
 --non-extractable=false withdraws the orders of this setting that no node has carried out.
 
 With --backup-first, a key also waits for a backup on another machine. That backup is its last: it
@@ -224,7 +224,11 @@ var wayTexts = map[coverage.WayState]string{
 
 func policyTable(p keysync.SlotSync, row func(...any)) {
 	row("Slot", p.Slot)
-	policyRows(p.SyncPolicy, row)
+	policyRows(p, row)
+	if len(p.StayExtractable) > 0 {
+		row("Keys stay extractable", "on "+strings.Join(p.StayExtractable, ", ")+", where the HSM cannot change that. "+
+			"Move the slot to another HSM there, or remove it there")
+	}
 	if p.AwaitBackup > 0 {
 		row("Still extractable", base.Count(p.AwaitBackup, "key")+`, waiting for a backup on another machine: see "keyferry backup coverage"`)
 	}
@@ -249,7 +253,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 }
 
 // policyRows say what a policy says.
-func policyRows(p fsm.SyncPolicy, row func(...any)) {
+func policyRows(p keysync.SlotSync, row func(...any)) {
 	row("Keys are copied", map[string]string{fsm.Automatic: "automatically", fsm.OnApproval: "after release by a person (approval)",
 		fsm.ByHand: "in package files (files)", fsm.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, fsm.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
@@ -258,9 +262,20 @@ func policyRows(p fsm.SyncPolicy, row func(...any)) {
 	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
 	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + base.Period(p.Delay())}[p.Deletions > 0], "other nodes keep the key"))
-	row("Made non-extractable", map[bool]string{true: "yes: once all participating nodes have a key, Keyferry can never copy it again", false: "no"}[p.Seal])
+	row("Made non-extractable", sealingWords(p))
 	if p.Seal {
 		row("Backed up first", map[bool]string{true: "yes, on another machine", false: "no: new keys will be in no backup, unless one is created in time"}[p.BackupFirst])
 	}
 	row("Ready", cmp.Or(map[bool]string{true: "on " + base.Count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))
+}
+
+// sealingWords says whether the settings of a slot make its keys non-extractable.
+func sealingWords(p keysync.SlotSync) string {
+	switch {
+	case !p.Seal:
+		return "no"
+	case len(p.StayExtractable) > 0:
+		return "only where the HSM can do that, once all participating nodes have a key"
+	}
+	return "yes: once all participating nodes have a key, Keyferry can never copy it again"
 }
