@@ -168,6 +168,7 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		return err
 	}
 
+	s.showNoSeal(ctx, mod, rec)
 	if s.showImmediateCopy(ctx, rec) {
 		n.SendKeys = true
 	}
@@ -235,6 +236,14 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 	}
 	_, err := tokens.CodeSize(rec.MinCode, rec.MaxCode)
 	return err
+}
+
+// showNoSeal tells the review that a new token will not follow the settings of its slot. The cluster learns that only with the seat.
+func (s *Slots) showNoSeal(ctx context.Context, mod *hsm.Module, rec seatRecord) {
+	if s.h.State().Labeled(rec.Slot).Sync.Seal && mod.Token(rec.Serial).Profile().NoSeal {
+		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "The token of " + s.h.Name(),
+			Text: "Its keys stay extractable despite the settings of the slot, because its HSM does not enforce CKA_EXTRACTABLE."})
+	}
 }
 
 // wasKept reports whether the token of a new seat was last in that slot, in kept mode.

@@ -2,6 +2,7 @@ package review
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -33,6 +34,7 @@ func (c *comparison) compareSealing(label string) {
 	before := c.Before.Whole()
 	c.listFutureSeals(label)
 	c.listBroughtSeals(label)
+	c.listJoiningUnable(label)
 
 	was := map[string]sealing.Order{}
 	for _, o := range sealing.Orders(before, label) {
@@ -72,9 +74,50 @@ func (c *comparison) compareSealing(label string) {
 func (c *comparison) listSeals(label string, names []string, awaited string) {
 	keys := text.Plural(len(names), "key") + " (" + text.Some(names, maxSealedNames) + ")"
 	if awaited == "" {
-		c.add(Final, "Slot "+label, "%s will become non-extractable. "+noWayBack, keys)
+		c.promiseSeal(label, "Slot "+label, noWayBack, "%s will become non-extractable.", keys)
 	} else {
-		c.add(Final, "Slot "+label, "%s will become non-extractable after %s. "+noWayBack, keys, awaited)
+		c.promiseSeal(label, "Slot "+label, noWayBack, "%s will become non-extractable after %s.", keys, awaited)
+	}
+}
+
+// promiseSeal says that keys become non-extractable, as far as the tokens of a slot can do that. result follows only if all of them can.
+func (c *comparison) promiseSeal(label, subject, result, format string, args ...any) {
+	unable := c.unableToSeal(label)
+	switch {
+	case len(unable) == 0:
+		c.add(Final, subject, format+" "+result, args...)
+		return
+	case len(unable) < len(c.After.Slots[label].Seats):
+		c.add(Final, subject, format+" That cannot be undone, but applies only where the HSM can do it.", args...)
+	}
+	c.listUnable(label)
+}
+
+// unableToSeal returns the nodes whose tokens cannot seal keys, and participate or get keys from the action.
+func (c *comparison) unableToSeal(label string) []string {
+	slot := c.After.Slots[label]
+	brings := label == c.Slot && slices.Contains(bringsKeys, c.Act)
+	return slices.DeleteFunc(sorted(slot.Seats), func(node string) bool {
+		concerned := slot.Sync.Takes(node) || (brings && slices.Contains(c.Nodes, node))
+		return !concerned || !slot.Seats[node].CannotSeal()
+	})
+}
+
+// listUnable names the nodes of unableToSeal, once in a review.
+func (c *comparison) listUnable(label string) {
+	const format = "Keys stay extractable on %s, where the HSM cannot change that. Their copies in other HSMs, also later ones, are made non-extractable."
+	nodes := text.Some(c.unableToSeal(label), maxNames)
+	if !slices.Contains(c.review.Consequences, Consequence{Keys, "Slot " + label, fmt.Sprintf(format, nodes)}) {
+		c.add(Keys, "Slot "+label, format, nodes)
+	}
+}
+
+// listJoiningUnable says when a token that cannot seal keys begins to participate in a slot whose settings seal them.
+func (c *comparison) listJoiningUnable(label string) {
+	was := c.Before.Slots[label].UnableToSeal()
+	joins := func(node string) bool { return !slices.Contains(was, node) }
+	if slot := c.After.Slots[label]; slot.Sync.Seal && slices.ContainsFunc(slot.UnableToSeal(), joins) {
+		c.listUnable(label)
 	}
 }
 
@@ -122,11 +165,12 @@ func (c *comparison) listFutureSeals(label string) {
 	moreTypes := len(was.Types) > 0 && (len(is.Types) == 0 || slices.ContainsFunc(is.Types, func(t string) bool { return !slices.Contains(was.Types, t) }))
 	switch changed := is.Seal && (!was.Seal || moreTypes); {
 	case is.Seal && !is.BackupFirst && (changed || was.BackupFirst):
-		c.add(Final, "New keys in slot "+label, "They become non-extractable once all participating nodes have them, without waiting for a backup. "+
-			"Most will be in no backup, and are lost with their HSMs.")
+		c.promiseSeal(label, "New keys in slot "+label, "Most will be in no backup, and are lost with their HSMs.",
+			"They become non-extractable once all participating nodes have them, without waiting for a backup.")
 	case changed:
-		c.add(Final, "New keys in slot "+label, "They become non-extractable once all participating nodes and a backup on another machine have them. "+
-			"That backup is their last: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time.")
+		c.promiseSeal(label, "New keys in slot "+label,
+			"That backup is their last: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time.",
+			"They become non-extractable once all participating nodes and a backup on another machine have them.")
 	}
 
 	born := slices.ContainsFunc(c.local, func(k local.Consequence) bool { return k.Field == "not_extractable" }) // it needs no order
@@ -134,7 +178,7 @@ func (c *comparison) listFutureSeals(label string) {
 		c.listNewKeySeal(label)
 	}
 	if act, _ := c.Command.(*fsm.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
-		c.add(Final, "Keys on the token", "The settings of slot %s make them non-extractable, like its other keys. "+noWayBack, label)
+		c.add(Final, "Keys on the token", "The settings of slot %s make them non-extractable if their HSM can do that. "+noWayBack, label)
 	}
 
 	if cow.Same(c.Before.Whole().SigningClients, c.After.SigningClients) {
@@ -146,11 +190,8 @@ func (c *comparison) listFutureSeals(label string) {
 			continue
 		}
 
-		c.add(Final, "Client "+name, "Keys that it creates with CKA_EXTRACTABLE=false become non-extractable once they are copied, "+
-			"and backed up on another machine. "+noWayBack)
-		if unable := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Family == "" }); len(unable) > 0 {
-			c.add(Keys, "Slot "+label, "Keys stay extractable on %s, where the HSM cannot change that.", text.Some(unable, maxNames))
-		}
+		c.promiseSeal(label, "Client "+name, noWayBack,
+			"Keys that it creates with CKA_EXTRACTABLE=false become non-extractable once they are copied, and backed up on another machine.")
 	}
 }
 
@@ -164,7 +205,7 @@ func (c *comparison) listNewKeySeal(label string) {
 	if len(p.Types) > 0 {
 		when += ", if its type is " + strings.Join(p.Types, " or ")
 	}
-	c.add(Final, "The new key", "It becomes non-extractable %s. "+noWayBack, when)
+	c.promiseSeal(label, "The new key", noWayBack, "It becomes non-extractable %s.", when)
 }
 
 // listBroughtSeals names the keys that the action puts on a token, and that then get an order.
@@ -176,7 +217,7 @@ func (c *comparison) listBroughtSeals(label string) {
 
 	var names []string
 	for _, k := range c.broughtKeys(act) {
-		if _, pending := sealing.OrderOf(c.After, label, k.Fingerprint); pending { // compareSealing lists it
+		if o, _ := sealing.OrderOf(c.After, label, k.Fingerprint); len(o.Nodes) > 0 { // compareSealing lists it
 			continue
 		}
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
 )
 
 func withSync(s *fsm.State, p fsm.SyncPolicy) *fsm.State {
@@ -102,4 +103,37 @@ func TestWithdrawnOrdersAreNamed(t *testing.T) {
 	const subject = "Anyone who can log in to a token of slot " + slot
 	checkSays(t, dryRun(t, s, setSync(p, firstKey.Fingerprint)), Access, subject, "1 key (key-0001), which will stay extractable")
 	checkSays(t, dryRun(t, s, setSync(p)), Access, subject, "")
+}
+
+// withNoSeal puts the token of a node in a module that does not enforce CKA_EXTRACTABLE.
+func withNoSeal(s *fsm.State, node string) *fsm.State {
+	return withSlot(s, func(slot *fsm.Slot) {
+		seat := slot.Seats[node]
+		seat.NoSeal = true
+		slot.Seats = statetest.Set(slot.Seats, node, seat)
+	})
+}
+
+func TestNoPromiseForATokenThatCannotSeal(t *testing.T) {
+	sealed := firstKey
+	sealed.Extractable = false
+	alone := withoutKey(withNoSeal(healthy(1), "node1"), "node1", firstKey)
+	alone.Vanished = map[string]fsm.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: sealed}}
+	restore := act("backup.restore")
+	restore.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: firstKey.Fingerprint})
+	r := dryRun(t, alone, restore)
+	checkSays(t, r, Final, "Slot "+slot, "")
+	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node1")
+
+	mixed := withNoSeal(healthy(3), "node3")
+	off := withClient(mixed, nil)
+	r = compare(off, withClient(off, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSeal} }))
+	checkSays(t, r, Final, "Client web", "applies only where the HSM can do it")
+	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node3")
+
+	all := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+	some := all
+	some.Nodes = []string{"node1", "node2"}
+	checkSays(t, dryRun(t, mixed, setSync(some)), Final, "Slot "+slot, noWayBack)
+	checkSays(t, dryRun(t, withSync(mixed, some), setSync(all)), Keys, "Slot "+slot, "Keys stay extractable on node3")
 }
