@@ -119,6 +119,12 @@ func TestOperatorRecoversKey(t *testing.T) {
 	}
 
 	n.must("", "escrow", "remove", "tls")
+	n.must("", "keys", "create", "pki", "--label", "unseal", "--type", "aes-256", "--escrow")
+	if v := state(); len(v.Keys) != 2 || v.Keys[1].Label != "unseal" || v.Keys[1].Copy.State != "self-verified" {
+		t.Errorf("after a secret key was created with escrow: %+v", v)
+	}
+
+	n.must("", "escrow", "remove", "unseal")
 	if out, err := n.keyferry("", "keys", "destroy", "vault", "escrow-2026", "--confirm", "escrow-2026"); err == nil ||
 		!strings.Contains(err.Error(), "1 key in escrow needs") {
 		t.Errorf("the master escrow key is destroyed: %v\n%s", err, out)

@@ -22,6 +22,16 @@ func (s oneToken) Token(string) (*hsm.Token, error) { return s.token, nil }
 func (oneToken) Intend(string, string)              {}
 func (oneToken) Look(context.Context, string) error { return nil }
 
+// TestSecretWithoutMAC: a new secret key that has no check value is refused with the cause, before anything is wrapped.
+func TestSecretWithoutMAC(t *testing.T) {
+	t.Parallel()
+	key := hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, Label: "data", Extractable: true}
+	err := new(Escrow).Keep(t.Context(), acts.Act{}, "web", nil, key, fsm.UseOther)
+	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "no MAC") {
+		t.Errorf("a key without a check value: %v", err)
+	}
+}
+
 // TestMasterOnWeakDevice: an HSM that does not derive keys gets no master escrow key, since nothing could be opened with it.
 func TestMasterOnWeakDevice(t *testing.T) {
 	t.Parallel()

@@ -77,6 +77,11 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 // Keep takes a key on a token of this node into escrow. The copy is tested before it is recorded, so that one that does not open
 // replaces nothing. It counts once the recorded copy is verified, for which Keep waits a moment.
 func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error {
+	if key.Class == hsm.SecretKey && len(key.Check) == 0 { // for a new key, this shows only once it exists
+		return acts.Refuse("the key %s cannot be in escrow: %s. Create it without escrow, or in another HSM",
+			key.Name(), coverage.ObstacleWords(coverage.ObstacleCheck))
+	}
+
 	master := act.Escrow
 	public := e.h.State().Escrow.Masters[master].Transport()
 	if !hasFingerprint(public, master) {

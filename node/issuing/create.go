@@ -350,7 +350,7 @@ func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string,
 	}
 
 	for _, k := range o.Keys {
-		if k.Class != hsm.PrivateKey || !bytes.Equal(k.Public, key.Public) || !bytes.Equal(k.ID, key.ID) {
+		if !bytes.Equal(k.ID, key.ID) || keyforms.Fingerprint(k) != keyforms.Fingerprint(key) {
 			continue
 		}
 		if err := i.Escrow.Keep(ctx, act, slot, token, k, kind); err != nil && known {

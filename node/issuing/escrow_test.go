@@ -2,6 +2,7 @@ package issuing
 
 import (
 	"context"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/internal/keys/keywrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -21,7 +24,7 @@ type full struct{ kept int }
 func (*full) Prepare(string, *acts.Act) error { return nil }
 func (f *full) Keep(_ context.Context, _ acts.Act, _ string, _ *hsm.Token, key hsm.Key, _ string) error {
 	f.kept++
-	if key.Class != hsm.PrivateKey || len(key.Public) == 0 {
+	if len(key.Public)+len(key.Check) == 0 {
 		return nil
 	}
 	return acts.Refuse("the escrow slot was closed")
@@ -83,5 +86,27 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil ||
 		!strings.Contains(imported.Error(), "not in escrow") {
 		t.Errorf("%d certificates are left after %v; %v", len(o.Certificates), imported, err)
+	}
+}
+
+// TestNoSecretKeyWithoutEscrow is TestNoKeyWithoutEscrow for AES keys.
+func TestNoSecretKeyWithoutEscrow(t *testing.T) {
+	t.Parallel()
+	i, token := newIssuing(t)
+	i.Escrow = &full{}
+	importKey := newImportKey(t, i, 0)
+	secret, checkValue := wraptest.NewAES(t, 32)
+	wrapped := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), secret, crypto.SHA1), CheckValue: checkValue}
+
+	_, created := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "new", Type: "aes-256", Escrow: true})
+	_, imported := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "old", Escrow: true}, wrapped)
+	for what, err := range map[string]error{"created": created, "imported": imported} {
+		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "there is no new key: the escrow slot was closed") {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+
+	if keys := listed(t, token).Keys; len(keys) != 1 { // the import key
+		t.Errorf("%d keys are on the token, want 1", len(keys))
 	}
 }

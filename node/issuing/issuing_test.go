@@ -49,7 +49,6 @@ func TestCreateSecret(t *testing.T) {
 
 	for field, n := range map[string]NewKey{
 		"use":     {Type: "aes-128", Kind: "ca"},
-		"type":    {Type: "aes-128", Escrow: true},
 		"decrypt": {Type: "hmac-256", Decrypt: true},
 	} {
 		n.Label = field

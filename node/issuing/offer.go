@@ -141,8 +141,6 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 		return s, idError{invalid("the device of slot %q chooses the ID: leave it out", slot)}
 	case s.Secret() && n.Kind != "" && n.Kind != fsm.UseOther:
 		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, fsm.UseOther)}
-	case s.Secret() && n.Escrow:
-		return s, fieldError{"type", invalid(`%s keys cannot be created with escrow: create the key without it, and then use "keyferry escrow add"`, t.Words)}
 	case s.Secret() && s.Usage&hsm.UseWrap != 0 && n.Decrypt:
 		return s, fieldError{"decrypt", invalid("a wrapping key never decrypts, because that would reveal the keys that it has wrapped: choose AES 256")}
 	case s.Type == hsm.Generic && n.Decrypt:

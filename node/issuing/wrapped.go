@@ -121,11 +121,8 @@ func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err er
 
 // importedAES validates n and returns the key to create, which may do what a new AES key may.
 func importedAES(n *NewKey) (hsm.Key, error) {
-	switch {
-	case n.Kind != "" && n.Kind != fsm.UseOther:
+	if n.Kind != "" && n.Kind != fsm.UseOther {
 		return hsm.Key{}, fieldError{"use", invalid("an AES key cannot be for a CA or an OCSP responder")}
-	case n.Escrow:
-		return hsm.Key{}, fieldError{"escrow", invalid(`AES keys cannot be imported with escrow: import the key without it, then use "keyferry escrow add"`)}
 	}
 
 	n.Kind = fsm.UseOther

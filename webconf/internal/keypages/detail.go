@@ -136,8 +136,8 @@ func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v.Access, v.Purposes = s.WhoCan().Key(d.Slot, d.Key.Fingerprint), otherPurposes(s.State, d.Slot, d.Key.Class, d.Key.Fingerprint)
 	v.Exports = newExportCard(s, d.Slot, d.Key.Fingerprint, v.Holder)
 	for _, copy := range d.Copies {
-		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == fsm.PrivateKey && s.State.Slots[d.Slot].Domain.ID == "" &&
-			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != fsm.UseEscrow
+		v.Escrow = v.Escrow || (copy.Node == s.Node && s.State.Slots[d.Slot].Domain.ID == "" &&
+			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != fsm.UseEscrow)
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID
 	}
 	return v

@@ -134,6 +134,7 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 	note := fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node)
 	if i.public == nil { // it has no page for certificates
 		awaitCopies(c, made.Slot, made.Fingerprint)
+		WarnOfEscrow(c, made.Fingerprint)
 		return c.Done(paths.Key(made.Slot, made.Fingerprint), note)
 	}
 	return finishKeyImport(c, made, note, i.certificates, i.others)

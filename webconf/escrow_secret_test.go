@@ -1,0 +1,58 @@
+package webconf
+
+import (
+	"crypto"
+	"net/http"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/wraptest"
+)
+
+// TestSecretKeysInEscrow puts secret keys in escrow when they are created, when they are imported, and from their page.
+func TestSecretKeysInEscrow(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "vault", fsm.Generated)
+	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root); err != nil {
+		t.Fatal(err)
+	}
+	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
+
+	carl.follow(carl.post("/slots/CA/new-key", "label", "tokens", "type", "hmac-256")).wants(t, http.StatusOK, "Keep in escrow")
+	carl.follow(carl.post("/coverage/CA/"+a.fingerprint(t, "tokens")+"/escrow")).wants(t, http.StatusOK, "The key is in escrow.")
+
+	importKey, err := a.Issuing.CreateImportKey(t.Context(), root, "CA", 0, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	secret, checkValue := wraptest.NewAES(t, 32)
+	files := map[string][]byte{"wrapped": wraptest.Wrap(t, []byte(importKey.PublicKey), secret, crypto.SHA1)}
+	r := carl.uploadFiles("/slots/CA/import-wrapped", files, "label", "data", "check_value", checkValue, "escrow", "yes")
+	if r.status != http.StatusSeeOther {
+		r = carl.confirmReview(r)
+	}
+	carl.follow(r).wants(t, http.StatusOK, "The key data was imported on node1.")
+
+	// The approval must cover the second attempt, in which the key gets another random ID.
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor}, root); err != nil {
+		t.Fatal(err)
+	}
+	create := []string{"label", "unseal", "type", "aes-256", "escrow", "yes"}
+	vera.approves(carl.post("/slots/CA/new-key", create...).location())
+	carl.follow(carl.post("/slots/CA/new-key", create...)).wants(t, http.StatusOK, "The key unseal was created on node1.")
+
+	for _, label := range []string{"tokens", "data", "unseal"} {
+		fp := a.fingerprint(t, label)
+		eventually(t, "the copy of "+label+" is verified", func() bool {
+			s := a.State()
+			return s.EscrowVerdict(s.Escrow.Keys[fp]).Good()
+		})
+	}
+}
