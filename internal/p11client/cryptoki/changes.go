@@ -136,7 +136,7 @@ func (c *call) generate() error {
 		return err
 	}
 
-	objects, err := c.generateOnNode(g)
+	objects, err := c.generateOnNode(m.typ, g)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (c *call) generate() error {
 	return c.replyCreatedKey(objects, p11client.PrivateKey, g, newHandle+1)
 }
 
-func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) {
+func (c *call) generateOnNode(mechanism uint64, g p11client.Generate) ([]p11client.Object, error) {
 	require := c.requireWritable
 	if g.Temporary {
 		require = c.requireLogin
@@ -164,7 +164,12 @@ func (c *call) generateOnNode(g p11client.Generate) ([]p11client.Object, error) 
 	if err := require(); err != nil {
 		return nil, err
 	}
-	return c.slot.Generate(c.ctx, c.proof, g)
+
+	objects, err := c.slot.Generate(c.ctx, c.proof, g)
+	if p11client.CodeOf(err) == p11client.Unsupported && c.lacksSize(mechanism, g.Bits) {
+		return nil, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "%v", err)
+	}
+	return objects, err
 }
 
 // replyCreatedKey replies with the handle of a new private or secret key. A session key gets newHandle.

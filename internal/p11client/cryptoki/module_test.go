@@ -528,6 +528,12 @@ func testRefusals(p program) {
 	}
 
 	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_DES3_KEY_GEN), nil)))
+	// The stand-in refuses both sizes, but only the first is a reason to.
+	for bits, want := range map[int]uint{2560: pkcs11.CKR_KEY_SIZE_RANGE, 3072: pkcs11.CKR_MECHANISM_INVALID} {
+		_, _, err := p.GenerateKeyPair(p.session, mech(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN), attributes{attr(pkcs11.CKA_MODULUS_BITS, bits)}, attributes{onToken})
+		p.want(want, err)
+	}
+
 	for _, class := range []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA} {
 		p.want(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID,
 			second(p.CreateObject(p.session, attributes{attr(pkcs11.CKA_CLASS, class), onToken, attr(pkcs11.CKA_VALUE, message)})))

@@ -21,6 +21,9 @@ var keySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {1024, 16384}, pkcs11.
 // newKeySizes replace keySizes for the mechanisms that create keys.
 var newKeySizes = map[uint64]p11client.Sizes{pkcs11.CKK_RSA: {2048, 4096}, pkcs11.CKK_EC: {256, 521}, pkcs11.CKK_GENERIC_SECRET: {256, 512}}
 
+// newKeyBits has the sizes in which nodes create the keys whose template names a size.
+var newKeyBits = map[uint64][]int{pkcs11.CKK_RSA: {2048, 3072, 4096}, pkcs11.CKK_AES: {128, 192, 256}, pkcs11.CKK_GENERIC_SECRET: {256, 384, 512}}
+
 // hsmMechanisms has the mechanism that an HSM needs for a scheme. The agent hashes and pads.
 var hsmMechanisms = map[p11client.Scheme]uint64{p11client.RSAPKCS1: pkcs11.CKM_RSA_PKCS, p11client.RSAPSS: pkcs11.CKM_RSA_PKCS_PSS,
 	p11client.ECDSA: pkcs11.CKM_ECDSA, p11client.AESCBC: pkcs11.CKM_AES_CBC}
@@ -59,6 +62,15 @@ func (c *call) offered() map[uint64]p11client.Sizes {
 	}
 
 	return all
+}
+
+// lacksSize reports whether a mechanism that creates keys is offered, but not for keys of this many bits.
+func (c *call) lacksSize(mechanism uint64, bits int) bool {
+	keyType := algorithms[mechanism].keyType
+	sizes, offered := c.offered()[mechanism]
+	known, sized := newKeyBits[keyType]
+	outside := keyType == pkcs11.CKK_RSA && (uint64(bits) < sizes[0] || uint64(bits) > sizes[1]) // HSMs report sizes only for RSA
+	return offered && sized && (outside || !slices.Contains(known, bits))
 }
 
 func (c *call) mechanismList() error {

@@ -285,7 +285,7 @@ func (c *call) generateSecret() error {
 		return err
 	}
 
-	objects, err := c.generateOnNode(g)
+	objects, err := c.generateOnNode(m.typ, g)
 	if err != nil {
 		return err
 	}
