@@ -24,7 +24,7 @@ type Wanted struct {
 type Readiness struct {
 	Slot    string   `json:"slot"`
 	Key     KeyName  `json:"key,omitzero"` // zero until a node has a key with that name
-	Ready   bool     `json:"ready"`        // whether at least Wanted nodes have the key
+	Ready   bool     `json:"ready"`        // whether at least Wanted nodes have the key, on as many tokens or on all tokens of the slot
 	Wanted  int      `json:"wanted"`       // how many nodes must have it
 	Nodes   []string `json:"nodes"`        // the participating nodes on which it is present
 	Missing []Lack   `json:"missing"`      // the other participating nodes
@@ -33,7 +33,7 @@ type Readiness struct {
 // Readinesses says whether several keys can all be used on enough nodes.
 type Readinesses struct {
 	Slot   string      `json:"slot"`
-	Ready  bool        `json:"ready"`  // whether at least Wanted nodes have all keys
+	Ready  bool        `json:"ready"`  // whether at least Wanted nodes have all keys, on as many tokens or on all tokens of the slot
 	Wanted int         `json:"wanted"` // how many nodes must have all keys
 	Nodes  []string    `json:"nodes"`  // the participating nodes that have all keys
 	Keys   []Readiness `json:"keys"`   // each key, in the order of the request
@@ -56,7 +56,7 @@ const (
 	WaitShare = 100
 )
 
-// Ready returns whether a key is on enough nodes. It is a pure function of the state, the health of the nodes and the time.
+// Ready returns whether a key is on enough nodes and tokens. It is a pure function of the state, the health of the nodes and the time.
 func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
@@ -68,13 +68,16 @@ func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (
 		return Readiness{}, refuse(fsm.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
 
-	part := TakesPart(slot)
-	r := Readiness{Slot: w.Slot, Wanted: w.Nodes, Nodes: []string{}, Missing: []Lack{}}
-	if r.Wanted == 0 {
-		r.Wanted = readyOn(slot, part)
-	}
-	if r.Wanted < 1 || r.Wanted > len(part) {
+	required := requirementOf(slot, w.Nodes)
+	part := required.participants
+	r := Readiness{Slot: w.Slot, Wanted: required.nodes, Nodes: []string{}, Missing: []Lack{}}
+	switch {
+	case r.Wanted < 1 || r.Wanted > len(part):
 		return r, refuse(fsm.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
+	case w.Nodes > 1 && required.tokens < 2 && slot.Sync.Mode != fsm.ByDevice: // in that mode, only the HSMs know the number of copies
+		return r, refuse(fsm.Invalid, "a key of slot %q can have only one copy, because its nodes see the same token, as far as Keyferry can tell. "+
+			`Add a node with another HSM to the slot, or leave out the number of nodes. If the HSM copies keys itself, set the synchronization mode to "device"`,
+			w.Slot)
 	}
 
 	fp, err := named(s.Keys[w.Slot], w)
@@ -103,7 +106,7 @@ func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (
 		r.Missing = append(r.Missing, Lack{node, c.Reasons[node], c.Lacking[node]})
 	}
 
-	r.Ready = len(r.Nodes) >= r.Wanted
+	r.Ready = required.metBy(r.Nodes)
 	return r, nil
 }
 
@@ -132,30 +135,24 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 // AllReady is Ready for the keys of WantedKeys, in one state. Only nodes that have all of them count: an application needs them together.
 func AllReady(s *fsm.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
 	var all Readinesses
+	var required requirement
 	for i, w := range keys {
 		r, err := Ready(s, w, seen, now)
 		if err != nil {
 			return Readinesses{}, err
 		}
 		if i == 0 {
+			required = requirementOf(s.Slots[w.Slot], w.Nodes)
 			all.Slot = r.Slot
 			all.Wanted = r.Wanted
 			all.Nodes = slices.Clone(r.Nodes)
 		}
 		all.Nodes = slices.DeleteFunc(all.Nodes, func(node string) bool { return !slices.Contains(r.Nodes, node) })
 		all.Keys = append(all.Keys, r)
-		all.Ready = len(all.Nodes) >= all.Wanted
+		all.Ready = required.metBy(all.Nodes)
 	}
 
 	return all, nil
-}
-
-// readyOn returns how many nodes must have a key of a slot: the number in its policy, or all participants.
-func readyOn(slot fsm.Slot, part []string) int {
-	if k := min(slot.Sync.Ready, len(part)); k > 0 { // nodes may have left since that was decided
-		return k
-	}
-	return len(part)
 }
 
 // TakesPart lists the nodes on which the keys of a slot are meant to be, in order.

@@ -25,10 +25,10 @@ type SlotTally struct {
 
 // Tally counts a coverage, slot by slot. Its cost is linear in keys times nodes.
 func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
-	tallies, parts := map[string]*SlotTally{}, map[string][]string{}
+	tallies, required := map[string]*SlotTally{}, map[string]requirement{}
 	for label, slot := range s.Slots {
-		parts[label] = TakesPart(slot)
-		t := &SlotTally{Slot: label, Wanted: max(1, readyOn(slot, parts[label])), On: map[string]map[Presence]int{},
+		required[label] = requirementOf(slot, 0)
+		t := &SlotTally{Slot: label, Wanted: max(1, required[label].nodes), On: map[string]map[Presence]int{},
 			Alone: map[string]int{}, Oldest: map[Presence]time.Duration{}}
 		for node := range s.Nodes {
 			t.On[node] = map[Presence]int{}
@@ -37,7 +37,7 @@ func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
 	}
 	for _, k := range coverage {
 		if t := tallies[k.Slot]; t != nil { // the coverage may be a moment older than the state
-			t.add(k, parts[k.Slot], now)
+			t.add(k, required[k.Slot], now)
 		}
 	}
 	for _, p := range s.Packages {
@@ -53,15 +53,10 @@ func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
 	return list
 }
 
-func (t *SlotTally) add(k KeyCoverage, part []string, now time.Time) {
-	ready := 0
-	for _, node := range part {
-		if k.Nodes[node] == Present {
-			ready++
-		}
-	}
+func (t *SlotTally) add(k KeyCoverage, required requirement, now time.Time) {
+	present := slices.DeleteFunc(slices.Clone(required.participants), func(node string) bool { return k.Nodes[node] != Present })
 	switch {
-	case ready >= t.Wanted:
+	case required.metBy(present):
 		t.Ready++
 	case k.Accepted == nil && !k.Leaves():
 		t.Waits++

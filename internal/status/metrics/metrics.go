@@ -68,7 +68,8 @@ var (
 			"slot may have. Left out if there are none.", "slot", "node")
 	gaugeReady = gauge("slot_keys",
 		"Number of keys in the slot that are (ready=\"true\") or are not (ready=\"false\") on as many nodes as the slot "+
-			"requires. Only nodes on which the key has the state present count. "+
+			"requires, and on as many different tokens, or on all tokens if the slot has fewer. "+
+			"Only nodes on which the key has the state present count. "+
 			"A key on too few nodes is not counted if it is being deleted, or a person has accepted that it stays in its HSM.", "slot", "ready")
 	gaugeStays = gauge("keys_staying",
 		"Number of keys in the slot that cannot be copied to the nodes that lack them, such as non-extractable keys. "+

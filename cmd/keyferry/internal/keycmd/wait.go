@@ -27,8 +27,12 @@ func WaitCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "wait SLOT (KEY... | --id HEX)",
 		Short: "Wait until keys can be used on several nodes",
-		Long: `Wait until keys are on enough nodes and their slot is active there. So an application does not use a
-key that could be lost with a single node. The keys need not exist yet.
+		Long: `Wait until keys are on enough nodes and their slot is active there, so that an application does not
+use a key that could be lost with a single HSM. The keys need not exist yet.
+
+Nodes that see the same token, as in a network HSM, have only one copy. So the keys must also be on
+as many different tokens as nodes are required, or on all tokens if the slot has fewer. If the slot
+has only one token, --nodes above 1 is refused, unless the synchronization mode is device.
 
 Name each key by its label, or with --id. If you give both, the first label belongs to the first ID,
 and so on. Only nodes that have all keys count.
@@ -36,7 +40,7 @@ and so on. Only nodes that have all keys count.
 Exit status:
   0  the keys are ready
   3  the time is over; standard error says which nodes lack which key, and why
-  1  the slot does not exist, or several keys have the same name`,
+  1  the slot does not exist or has too few nodes or tokens, or several keys have the same name`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			for i := range ids {
@@ -126,9 +130,18 @@ func reportKeys(a *base.App, all coverage.Readinesses, keys []coverage.Wanted, t
 			lacks = append(lacks, name(i)+" on "+l.Node+": "+l.Reason)
 		}
 	}
-	return base.WithStatus(base.ExitNo, errors.New(base.Printable(fmt.Sprintf("after %s, the %d keys are together on %d of the required %s. %s",
-		timeout, len(keys), len(all.Nodes), base.Count(all.Wanted, "node"), strings.Join(lacks, "; ")))))
 
+	where := fmt.Sprintf("%d of the required %s", len(all.Nodes), base.Count(all.Wanted, "node"))
+	if len(all.Nodes) >= all.Wanted {
+		where = tooFewTokens(all.Nodes)
+	}
+	return base.WithStatus(base.ExitNo, errors.New(base.Printable(fmt.Sprintf("after %s, the %d keys are together on %s. %s",
+		timeout, len(keys), where, strings.Join(lacks, "; ")))))
+}
+
+// tooFewTokens describes nodes that are enough in number, but do not have enough tokens between them.
+func tooFewTokens(nodes []string) string {
+	return base.Count(len(nodes), "node") + ", but on too few tokens, because nodes that may see the same token count as one"
 }
 
 func readyRows(r coverage.Readiness, row func(...any)) {
@@ -140,7 +153,7 @@ func readyRows(r coverage.Readiness, row func(...any)) {
 	}
 }
 
-// lackWords is why a key is not ready: where it is, and where it is not and why.
+// lackWords explains why a key is not ready: how many nodes have it, and why the others do not.
 func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	if r.Key.Fingerprint == "" {
 		return fmt.Sprintf("after %s, no node has reported such a key in slot %s. Was it created, and is the slot active on that node?",
@@ -150,6 +163,11 @@ func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	for _, l := range r.Missing {
 		lacks = append(lacks, l.Node+": "+l.Reason)
 	}
-	return base.Printable(fmt.Sprintf("after %s, the key %s is on %s, but %d are required. %s",
-		base.Period(timeout), cmp.Or(r.Key.Label, r.Key.ID), base.Count(len(r.Nodes), "node"), r.Wanted, strings.Join(lacks, "; ")))
+
+	where := fmt.Sprintf("%s, but %d are required", base.Count(len(r.Nodes), "node"), r.Wanted)
+	if len(r.Nodes) >= r.Wanted {
+		where = tooFewTokens(r.Nodes)
+	}
+	return base.Printable(fmt.Sprintf("after %s, the key %s is on %s. %s",
+		base.Period(timeout), cmp.Or(r.Key.Label, r.Key.ID), where, strings.Join(lacks, "; ")))
 }
