@@ -89,7 +89,8 @@ func ConflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *base.Form
 func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conflictSide {
 	d := k.Keys[i]
 	v := conflictSide{KeyDetails: d, Path: paths.Conflict(d.Slot, d.Key.Fingerprint, k.Keys[1-i].Key.Fingerprint)}
-	v.Alone = v.Alone || !slices.ContainsFunc(d.Counted(), func(node string) bool { return node != s.Node && d.Nodes[node] != coverage.Unknown })
+	same := coverage.SameTokens(s.State.Slots[d.Slot])
+	v.Alone = v.Alone || !slices.ContainsFunc(d.Counted(), func(node string) bool { return !same.Same(s.Node, node) && d.Nodes[node] != coverage.Unknown })
 	v.BackedUp = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint)
 	for i, copy := range d.Copies {
 		if i == 0 || copy.Obstacle == "" {
