@@ -39,7 +39,8 @@ cannot fill every HSM.
 
 --ready says on how many nodes a key must be before "keyferry wait" ends, and before a PKCS#11 client's
 call to create the key returns. With 0, "keyferry wait" waits for all participating nodes, and
-a client waits for two.
+a client waits for two. Nodes that see the same token have only one copy, so the key must also be on
+as many different tokens, or on all tokens if the slot has fewer.
 
 --data on also copies public data objects that programs store with keys, if keys are copied
 automatically. Private ones are never copied.
