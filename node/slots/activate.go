@@ -224,7 +224,7 @@ func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by
 }
 
 // SetMissing records whether the HSM lacks the token of a slot. A slot that waits for people makes no attempt to open its token, and so
-// would not notice that by itself.
+// would not otherwise notice that.
 func (s *table) SetMissing(label, serial string, missing bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
