@@ -15,7 +15,7 @@ type Profile struct {
 	Source string // where the facts are from
 
 	Complete bool // it has every function and no policies, so all its tokens can do everything
-	KeysStay bool // no private key can leave or come through PKCS#11
+	KeysStay bool // no private key can be exported or imported through PKCS#11
 	Quirks
 
 	// Networked is true where a call can be a round trip, and the device works for many sessions at once.
@@ -28,8 +28,8 @@ type Profile struct {
 	Family        string // of devices that copy keys by SchemeOwner
 	UniqueSerials bool   // no two devices have the same serial number
 
-	mixed    bool // it is that of a module whose tokens are of several makers
-	proxied  bool // a proxy stands before the device
+	mixed    bool // the module has tokens of several makers
+	proxied  bool // the device is behind a proxy
 	cache    caching
 	before   *revision
 	least    minimum
@@ -40,8 +40,8 @@ type Profile struct {
 
 // Quirks are the ways in which the maker's own module differs from the standard.
 type Quirks struct {
-	// KWP is the mechanism that is RFC 5649, for tokens that list none. SoftHSM means it by CKM_AES_KEY_WRAP_PAD; NSS means
-	// RFC 3394 over padded data by that, and RFC 5649 by CKM_AES_KEY_WRAP_KWP.
+	// KWP is the mechanism that implements RFC 5649, for tokens that list none. In SoftHSM, that is CKM_AES_KEY_WRAP_PAD. NSS uses
+	// that name for RFC 3394 over padded data, and CKM_AES_KEY_WRAP_KWP for RFC 5649.
 	KWP uint
 	// ECPoint is an attribute that must carry the bare public point when an EC private key is unwrapped; 0 for none.
 	ECPoint uint

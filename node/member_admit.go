@@ -16,8 +16,8 @@ import (
 // protocolLineage is the first protocol whose nodes read a lineage.
 const protocolLineage = 7
 
-// admits tells whether a certificate is that of a member. It is for the registered identity key, whichever owner has certified that, or it
-// is a later one for a key that may be new. A replaced machine and an older version have no lineage to show.
+// admits returns an error unless a certificate belongs to a member. It must be for the registered identity key, under any owner, or be a
+// later certificate for a key that may be new. That second case is for replaced machines and older versions, which have no lineage.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
 	if err != nil || n.Admits(fsm.KeyHash(pic)) {

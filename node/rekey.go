@@ -22,8 +22,8 @@ import (
 //  1. the new key is made on the admin token, beside the present one;
 //  2. the owner certifies it;
 //  3. the cluster registers it (node.identity), and admits both from then on;
-//  4. the old key vouches for the new one; the node signs with the new one, and its TLS certificate is made anew with it;
-//  5. the keys that it receives by are stated anew, and requests that came by old connections end;
+//  4. the old key vouches for the new one; the node signs with the new one, and uses it to create a new TLS certificate;
+//  5. the node publishes its keys for receiving again, and requests on old connections end;
 //  6. the node says that it has changed over (node.retire), and only the new key is admitted;
 //  7. the old key is destroyed.
 

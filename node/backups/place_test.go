@@ -195,7 +195,7 @@ func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
 	}
 }
 
-// TestPlaces: on other machines, too, a backup counts once it was read again, and nothing is replaced.
+// A backup on another machine counts only after it has been read back, and no file is replaced.
 func TestPlaces(t *testing.T) {
 	defer func(most time.Duration) { stallTimeout = most }(stallTimeout)
 	b, m := fixture(t)
@@ -291,7 +291,7 @@ func TestPlaces(t *testing.T) {
 	})
 }
 
-// TestSettings: what cannot be right is refused when the daemon starts. Nothing is connected for that.
+// Invalid settings are refused when the daemon starts, without connecting to a server.
 func TestSettings(t *testing.T) {
 	s3 := Target{S3: "https://s3.example/bucket/keyferry", CredentialsFile: "/etc/keyferry/s3"}
 	host, _ := newKey(t)

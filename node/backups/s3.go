@@ -29,9 +29,9 @@ type objectStore struct {
 	url            *url.URL
 	bucket, prefix string
 	region         string
-	credentials    string // file
-	profile        string // in that file
-	ca             string // file; empty: the issuers that the machine trusts
+	credentials    string // the path of the credentials file
+	profile        string // the profile in that file
+	ca             string // the path of the CA file; if empty, the issuers that the machine trusts are used
 }
 
 // errS3Address does not quote the address, which may have a secret in it.
@@ -205,7 +205,7 @@ func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) 
 		}
 	}
 
-	if err := ctx.Err(); err != nil { // a canceled listing ends without an error, and would pass for complete
+	if err := ctx.Err(); err != nil { // a canceled listing ends without an error, and would look complete
 		return nil, s.cause(ctx, mayList, err)
 	}
 	return found, nil

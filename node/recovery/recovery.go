@@ -73,7 +73,7 @@ type RemainsNode struct {
 	Answers bool          `json:"answers"`
 	Cause   string        `json:"cause,omitempty"` // why it does not answer, although it runs
 	Voter   bool          `json:"voter"`
-	Last    time.Time     `json:"last,omitzero"` // when it last answered; zero: not since this node started
+	Last    time.Time     `json:"last,omitzero"` // when it last answered; zero if it has not answered since this node started
 	Reach   cluster.Reach `json:"reach"`         // how far its log went when it last answered, if that is known
 	More    bool          `json:"more"`          // its log goes further than that of this node
 	Keys    int           `json:"keys"`
@@ -82,7 +82,7 @@ type RemainsNode struct {
 	Diverged bool `json:"diverged,omitempty"` // it has applied other changes, so it may have more keys than Keys and Alone count
 }
 
-// LostKey is a key that would be on no node of the cluster any more. It is still in the HSM where it is.
+// LostKey is a key that would be on no node of the cluster any more. It stays in its HSM.
 type LostKey struct {
 	Nodes []string `json:"nodes"` // the nodes that have it
 	Slot  string   `json:"slot"`

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// TestRemains: who may be forced, and what is said before.
+// TestRemains checks which node may be forced to continue alone, and what the preview says.
 func TestRemains(t *testing.T) {
 	held := func(keys ...string) fsm.Inventory {
 		i := fsm.Inventory{Keys: map[string]fsm.Held{}}

@@ -131,8 +131,9 @@ func (l Notices) With(c *RecordNotices) (Notices, error) {
 	return next, nil
 }
 
-// afterRestore returns the ledger of a restored cluster: only the ends that recipients may still wait for. Nobody knows what became of the
-// problems since the backup, so their notices end now, and those that still exist are reported as new. The nodes report their recipients again.
+// afterRestore returns the ledger of a restored cluster: only the ends that recipients may still wait for. It is not known which
+// problems have been resolved since the backup, so all notices end now, and problems that still exist are reported as new. The nodes report
+// their recipients again.
 func (l Notices) afterRestore(at time.Time) Notices {
 	next := Notices{Version: l.Version}
 	for key, n := range l.List {

@@ -21,8 +21,8 @@ const offeredKeys = 30
 
 // A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
-	Client *fsm.SigningClient // nil: a new one
-	Kind   clientKind         // of a new one
+	Client *fsm.SigningClient // nil for a new client
+	Kind   clientKind         // of a new client
 	Slots  []clientSlot       // that the user manages
 	Kinds  []base.Choice
 	Rights []rightChoice
@@ -226,7 +226,7 @@ func readClient(f *base.Form) signing.NewClient {
 	n.Replicas = f.Text("kind") == ByReplicas
 	n.PKCS11 = n.Replicas || f.Text("kind") == ByModule
 	n.Rights = slices.Clone(f.Values["rights"])
-	if f.Text("kind") == ByHTTPS { // the form hides the rights that need the module, but they may still be ticked
+	if f.Text("kind") == ByHTTPS { // the form hides the rights that need the module, but they may still be selected
 		n.Rights = slices.DeleteFunc(n.Rights, fsm.NeedsModule)
 	}
 	if slices.Contains(n.Rights, fsm.RightCreate) || slices.Contains(n.Rights, fsm.RightSingleCopies) {
@@ -268,7 +268,7 @@ func addSigningClient(c *base.Call) error {
 	}
 
 	made, err := c.Member.Signing.Add(c.Request().Context(), c.Actor, n)
-	shows := err == nil || httperr.Approval(err) != "" // a secret is shown now or never
+	shows := err == nil || httperr.Approval(err) != "" // a secret can be shown only once
 	switch {
 	case made.Token != "" && shows:
 		return c.Show(ClientSecretPage(made, signURL(c), c.Member.Signing.Warnings(made.SigningClient), err))

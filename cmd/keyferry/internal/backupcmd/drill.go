@@ -40,8 +40,9 @@ If the admin token may not or cannot test them, the drill is refused: activate t
 
 Without FILE, the drill uses the newest backup with keys in this node's destinations.
 
-With FILE and --kept-at, the file then counts as a backup for the keys that were verified, on your
-word that it is kept at that place. Nothing is recorded if a key fails. See "keyferry backup carried".
+With FILE and --kept-at, the file then counts as a backup for the keys that were verified. Keyferry
+cannot check that it is kept at that place. Nothing is recorded if a key fails.
+See "keyferry backup carried".
 
 The exit status is 1 if a key in the backup has failed, and 3 if one was opened only. Keys that are
 not in the backup make the drill incomplete; they are listed with the reason, and with the backup

@@ -27,7 +27,7 @@ should keep. A change that allows more needs the same approvals as creating a cl
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Name = args[0]
 			if all || len(keys) > 0 {
-				q.Keys = new(append([]string{}, keys...)) // not nil, which would keep them
+				q.Keys = new(append([]string{}, keys...)) // nil would keep the current keys
 			}
 			if c.Flags().Changed("record") {
 				q.Record = &record
@@ -59,7 +59,7 @@ should keep. A change that allows more needs the same approvals as creating a cl
 	f.StringSliceVar(&q.Rights, "rights", nil, "all "+rightsUsage)
 	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
 	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
-	f.BoolVar(&record, "record", false, recordUsage+"; --record=false ends that")
+	f.BoolVar(&record, "record", false, recordUsage+"; --record=false switches this off")
 	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)

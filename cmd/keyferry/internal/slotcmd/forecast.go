@@ -20,7 +20,7 @@ func ForecastCommand(a *base.App) *cobra.Command {
 them, and which applications would stop. Any node can show it for all others, from what they
 last reported.
 
---check tells whether the daemon of this node can be restarted unattended with this version of the program.
+--check reports whether the daemon of this node can be restarted unattended with this version of the program.
 It restarts nothing. After an upgrade, the installation package restarts the daemon only if this check passes.
 Somebody should attend, for example, if:
 
