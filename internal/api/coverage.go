@@ -40,8 +40,7 @@ type ListKeylessCertificatesRequest struct {
 // in both cases: check the field ready. The keys need not exist yet.
 //
 // Nodes that see the same token have only one copy. So the keys must also be on as many different
-// tokens as nodes are required, or on all tokens if the slot has fewer. If the slot has only one
-// token, a request for several nodes is refused, unless the synchronization mode is device.
+// tokens as nodes are required, or on all tokens if the slot has fewer.
 //
 // For one key, the response is about that key. For several, it lists them in the field keys, and
 // only nodes that have all of them count.

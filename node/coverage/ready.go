@@ -71,13 +71,8 @@ func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (
 	required := requirementOf(slot, w.Nodes)
 	part := required.participants
 	r := Readiness{Slot: w.Slot, Wanted: required.nodes, Nodes: []string{}, Missing: []Lack{}}
-	switch {
-	case r.Wanted < 1 || r.Wanted > len(part):
+	if r.Wanted < 1 || r.Wanted > len(part) {
 		return r, refuse(fsm.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
-	case w.Nodes > 1 && required.tokens < 2 && slot.Sync.Mode != fsm.ByDevice: // in that mode, only the HSMs know the number of copies
-		return r, refuse(fsm.Invalid, "a key of slot %q can have only one copy, because its nodes see the same token, as far as Keyferry can tell. "+
-			`Add a node with another HSM to the slot, or leave out the number of nodes. If the HSM copies keys itself, set the synchronization mode to "device"`,
-			w.Slot)
 	}
 
 	fp, err := named(s.Keys[w.Slot], w)

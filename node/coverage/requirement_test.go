@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
 )
 
 // keyOn returns the argument of heldBy for one key on some nodes.
@@ -31,6 +30,7 @@ func TestReadyCountsTokens(t *testing.T) {
 		"three nodes with all tokens":       {shared("node1 node2 node3"), 3, true},
 		"all tokens, but too few nodes":     {shared("node1 node3"), 3, false},
 		"two nodes with one serial number":  {clustered(fsm.ByHand, keyOn("node1 node2"), "7", "7", "9"), 2, false},
+		"a slot with only one token":        {seeing(heldBy(keyOn("node1 node2")), "node1 node2 node3"), 2, true},
 		"one token that its HSM replicates": {clustered(fsm.ByDevice, keyOn("node1 node2"), "7", "7", "7"), 2, true},
 	} {
 		wanted := Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}
@@ -51,18 +51,5 @@ func TestReadyCountsTokens(t *testing.T) {
 		if (tally.Ready == 1) != c.ready {
 			t.Errorf("%s: %+v", name, tally)
 		}
-	}
-}
-
-func TestReadyInASlotWithOneToken(t *testing.T) {
-	s := seeing(heldBy(keyOn("node1 node2 node3")), "node1 node2 node3")
-	r, err := Ready(s, Wanted{Slot: "ca", Label: "ca"}, allAnswer, moment)
-	if err != nil || !r.Ready {
-		t.Errorf("without a number: %+v, %v", r, err)
-	}
-
-	_, err = Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: 2}, allAnswer, moment)
-	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "only one copy") {
-		t.Errorf("on two nodes: %v", err)
 	}
 }

@@ -54,7 +54,13 @@ func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
 }
 
 func (t *SlotTally) add(k KeyCoverage, required requirement, now time.Time) {
-	present := slices.DeleteFunc(slices.Clone(required.participants), func(node string) bool { return k.Nodes[node] != Present })
+	present := make([]string, 0, 128) // stays on the stack: there can be 100,000 keys
+	for _, node := range required.participants {
+		if k.Nodes[node] == Present {
+			present = append(present, node)
+		}
+	}
+
 	switch {
 	case required.metBy(present):
 		t.Ready++

@@ -31,8 +31,7 @@ func WaitCommand(a *base.App) *cobra.Command {
 use a key that could be lost with a single HSM. The keys need not exist yet.
 
 Nodes that see the same token, as in a network HSM, have only one copy. So the keys must also be on
-as many different tokens as nodes are required, or on all tokens if the slot has fewer. If the slot
-has only one token, --nodes above 1 is refused, unless the synchronization mode is device.
+as many different tokens as nodes are required, or on all tokens if the slot has fewer.
 
 Name each key by its label, or with --id. If you give both, the first label belongs to the first ID,
 and so on. Only nodes that have all keys count.
@@ -40,7 +39,7 @@ and so on. Only nodes that have all keys count.
 Exit status:
   0  the keys are ready
   3  the time is over; standard error says which nodes lack which key, and why
-  1  the slot does not exist or has too few nodes or tokens, or several keys have the same name`,
+  1  the slot does not exist or has too few nodes, or several keys have the same name`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			for i := range ids {
