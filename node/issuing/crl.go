@@ -159,7 +159,7 @@ func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 			By:         list.By,
 			Imported:   list.Imported,
 			Expired:    !list.NextUpdate.IsZero() && now.After(list.NextUpdate),
-			Due:        CRLDue(list, now) || s.Renamed(l) || otherKeyID || l.TooLong() || list.Scoped,
+			Due:        CRLDue(list, now) || s.Renamed(l) || otherKeyID || l.TooLong() || l.MayLackParts(),
 			OtherKeyID: otherKeyID,
 			Entries:    certs.CountCRLEntries(list.DER),
 		}

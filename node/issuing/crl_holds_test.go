@@ -92,3 +92,31 @@ func TestAutomaticRenewalWaitsForADelta(t *testing.T) {
 		}
 	}
 }
+
+func TestAutomaticRenewalWaitsForEachPart(t *testing.T) {
+	point := []pkix.Extension{{Id: []int{2, 5, 29, 28}, Value: []byte{0x30, 7, 0xa0, 5, 0xa0, 3, 0x86, 1, 'a'}}}
+	const waits, refused = "Automatic renewal waits", "refused: nothing was imported: a CRL in the file may be one of several parts"
+	for name, c := range map[string]struct {
+		list     oldList
+		protocol int
+		says     string
+	}{
+		"an earlier part":                 {oldList{number: 7, more: point}, fsm.Protocol, waits},
+		"an earlier list with a delta":    {oldList{number: 7, more: []pkix.Extension{{Id: []int{2, 5, 29, 46}, Value: []byte{0x30, 0}}}}, fsm.Protocol, waits},
+		"a part with another name":        {oldList{number: 91, more: point, name: " 2"}, fsm.Protocol, waits},
+		"an earlier full list":            {oldList{number: 7}, fsm.Protocol, "is a later one, and stays"},
+		"an earlier part, with old nodes": {oldList{number: 7, more: point}, fsm.ProtocolLongCRLs, refused},
+		"a later part, with old nodes":    {oldList{number: 91, more: point}, fsm.ProtocolLongCRLs, waits},
+	} {
+		s := stateWithCA(t, c.protocol)
+		l := s.CRLs["key"]
+		l.Settings.Automatic = true
+		s.CRLs["key"] = l
+		signHere(t, s, 90)
+
+		said := importInto(t, s, Importing{File: c.list.der(t), OtherName: true})
+		if got := s.CRLs["key"].MayLackParts(); !strings.Contains(said, c.says) || got != (c.says == waits) {
+			t.Errorf("%s: renewal waits: %t; the import says %s", name, got, said)
+		}
+	}
+}

@@ -97,6 +97,7 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 	s.Spare(&cmd.List)
 	if s.Protocol() < fsm.ProtocolCRLHistory {
 		cmd.Scope = ""
+		cmd.Partial = false
 	}
 
 	merged, err := cmd.Merged(s, s.Index+1, now)
@@ -107,7 +108,7 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 	if s.Protocol() < fsm.ProtocolLongCRLs && errors.Is(err, fsm.Full) {
 		err = fmt.Errorf("%w, or upgrade all nodes, which allows %d", err, fsm.MaxImported)
 	}
-	if err = cmp.Or(err, s.Follows(cmd)); err != nil {
+	if err = cmp.Or(err, s.Follows(cmd), d.checkRenewalWaits(merged)); err != nil {
 		return nil, Review{}, err
 	}
 
@@ -125,12 +126,12 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 
 // command returns the import of the latest list that programs can use as the current one.
 func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
-	cmd := &fsm.ImportCRL{Of: of}
+	cmd := &fsm.ImportCRL{Of: of, Partial: slices.ContainsFunc(d.lists, d.isPartial)}
 	for _, l := range d.lists {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
 			cmd.List = l.signed
 			cmd.Entries = l.entries.Revocations
-			cmd.List.Scoped = l.Scope != "" || d.lacksDelta(l) // either way, another list may have further entries
+			cmd.List.Scoped = d.isPartial(l)
 			cmd.Scope = l.scope
 		}
 	}
@@ -138,6 +139,19 @@ func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
 		cmd.Highest = highest.signed.Number
 	}
 	return cmd
+}
+
+// isPartial reports whether another list may have entries that l lacks.
+func (d crlImport) isPartial(l foundCRL) bool { return l.Scope != "" || d.lacksDelta(l) }
+
+// checkRenewalWaits refuses a partial list if a node could sign the next one without the other parts. That is only so while an older
+// member keeps the record from remembering the import.
+func (d crlImport) checkRenewalWaits(after fsm.CRL) error {
+	if !after.Settings.Automatic || after.MayLackParts() || !slices.ContainsFunc(d.lists, d.isPartial) {
+		return nil
+	}
+	return fsm.Errorf(fsm.Upgrade, "nothing was imported: a CRL in the file may be one of several parts, and until all nodes are upgraded, "+
+		"automatic renewal would not wait for the others. Switch automatic renewal off until you have imported all parts")
 }
 
 // lacksDelta reports whether a full list names a delta list, and the file has no later list.
@@ -293,23 +307,16 @@ func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
 
 		if l.Scope != "" {
 			warn("A CRL with an issuing distribution point may cover only some certificates. New CRLs cover all: if this CA has further parts, import them too.")
-			if d.record.Settings.Automatic && after.Current.Scoped {
-				warn("Automatic renewal waits until a person has signed the next CRL.")
-			} else if d.record.Settings.Automatic {
-				warn("A node may sign a new CRL at once, because automatic renewal is on. Import all parts in one file.")
-			}
 		}
 
 		if d.lacksDelta(l) {
 			warn("The %s names a delta CRL, which may have later revocations. Import both in one file.", l)
-			if d.record.Settings.Automatic && after.Current.Scoped {
-				warn("Automatic renewal waits until a person has signed the next CRL.")
-			} else if d.record.Settings.Automatic {
-				warn("A node may sign a new CRL at once, because automatic renewal is on.")
-			}
 		}
 	}
 
+	if after.Settings.Automatic && after.MayLackParts() {
+		warn("Automatic renewal waits until a person has signed the next CRL.")
+	}
 	if !last.NextUpdate.IsZero() && d.now.After(last.NextUpdate) && (d.current == nil || last.compare(*d.current) >= 0) {
 		warn("The %s expired on %s. If the CA program has signed a later one, import that too.", last, day(last.NextUpdate))
 	}

@@ -63,6 +63,9 @@ type CRL struct {
 
 	LastImport ImportedCRL `json:"last_import,omitzero" since:"7"`  // it stays when Keyferry signs the next list; see crl_holds.go
 	EndedHolds []EndedHold `json:"ended_holds,omitempty" since:"7"` // the oldest first
+
+	// Partial is set if a list that may be incomplete was imported since a person last signed one, whether or not it became Current.
+	Partial bool `json:"partial,omitempty" since:"7"`
 }
 
 // A Revocation is one entry of a CRL.
@@ -125,6 +128,10 @@ func (l CRL) Unlisted() (list []Revocation) {
 // forced recovery of the cluster, and after the list was switched off. No list is signed or served until a person imports the last one,
 // or confirms that there is none.
 func (s *State) Unconfirmed(l CRL) bool { return l.Paused || l.Generation != s.Era() }
+
+// MayLackParts reports whether an imported list may have further parts, with revocations that the record lacks. Only a person knows whether
+// all parts are imported, so a person has to sign the next list. Before protocol 7, only the current list shows this.
+func (l CRL) MayLackParts() bool { return l.Partial || l.Current.Scoped }
 
 // TooLong reports whether the current list is valid for longer than the settings allow. Programs may use that list until it expires.
 func (l CRL) TooLong() bool {

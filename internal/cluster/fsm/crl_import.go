@@ -27,7 +27,8 @@ type ImportCRL struct {
 	Highest string       `json:"highest,omitempty" since:"6"` // the highest CRL number of those other lists
 	Staged  int          `json:"staged,omitempty" since:"6"`  // how many StageCRL commands precede this one
 
-	Scope string `json:"scope,omitempty" since:"7"` // digest of the issuing distribution point of List
+	Scope   string `json:"scope,omitempty" since:"7"`   // digest of the issuing distribution point of List
+	Partial bool   `json:"partial,omitempty" since:"7"` // List or one of the other lists may be incomplete; see SignedCRL.Scoped
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }
@@ -91,6 +92,7 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 	}
 
 	l.Version = version
+	l.Partial = old.Partial || c.Partial
 	l.Number = highest(old.Number, c.List.Number, c.Highest)
 	l.Revocations = c.withChanges(l, s.CAName(old))
 

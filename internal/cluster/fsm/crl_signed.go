@@ -74,7 +74,7 @@ func (s *State) SignableCRL(slot, fp string, a Actor) (CRL, error) {
 		return l, refuse("crl-unconfirmed")
 	case a.Kind == ByNode && (!l.Settings.Automatic || len(l.Current.DER) == 0): // no first list: a person may want to import one
 		return l, refuse("crl-not-automatic")
-	case a.Kind == ByNode && l.Current.Scoped: // only a person knows whether all parts are imported
+	case a.Kind == ByNode && l.MayLackParts():
 		return l, refuse("crl-in-parts")
 	}
 	return l, s.Slots[slot].Refuses(a, UsesOfKey(UseCA)...)
@@ -168,6 +168,7 @@ func (c *StoreCRL) apply(s *State, m Meta) error {
 		l.Current.DER = all.DER
 		l.Current.By = act.Actor.String()
 		l.Current.Imported = false
+		l.Partial = false // if it was set, SignableCRL has admitted only a person
 		s.CRLs = with(s.CRLs, l.Key, l)
 	}
 

@@ -26,7 +26,7 @@ func crlsAll(s *State) {
 	s.CRLs = map[string]CRL{"key-1": {"payments", "key-1", CRLSettings{true, 30, true, true}, "name", []byte{1},
 		[]Revocation{{"name", "1f", 1, epoch, epoch, "CN=a", "account/anna", 3}}, 3, "7",
 		SignedCRL{[]byte{2}, "name", "7", epoch, epoch, 3, "account/anna", true, true}, "generation", true,
-		ImportedCRL{"name", "scope", "6", epoch}, []EndedHold{{"2f", epoch}}}}
+		ImportedCRL{"name", "scope", "6", epoch}, []EndedHold{{"2f", epoch}}, true}}
 	s.CRLParts = []CRLPart{{"act", []byte{3}, s.CRLs["key-1"].Revocations, s.CRLs["key-1"].Revocations}}
 }
 
@@ -111,6 +111,26 @@ func TestNodesOnlyRenewLists(t *testing.T) {
 	wantReason(t, t.Name(), &part, reserves(s, "node1", "42"), "crl-in-parts")
 	s = play(t, s, reserves(s, "node1", "42"), step{"node1", anna, listsOn(testList, false)})
 	wantReason(t, t.Name(), s, stores(s, "node1", "42"), "crl-not-automatic")
+}
+
+func TestPersonSignsAfterAnEarlierPart(t *testing.T) {
+	s, _ := imports(t, listed(t, step{"node1", anna, listsOn(testList, true)}), "41", epoch)
+	part := &ImportCRL{Of: testList, Act: "import", Partial: true,
+		List: SignedCRL{DER: []byte("part"), Issuer: "name", Number: "40", ThisUpdate: epoch.Add(-time.Hour), Scoped: true}}
+	s = play(t, s, step{"node1", anna, certificateAct("import", ActImportCRL, "key-1", UseCA)}, step{"node1", daemon1, part},
+		step{"node1", anna, &EndAct{ID: "import", Result: Done}})
+
+	s, err := imports(t, s, "42", epoch) // a further import does not end the wait
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = play(t, s, begins("node1", daemon1, ActSignCRL), begins("node2", anna, ActSignCRL))
+	wantReason(t, t.Name(), s, reserves(s, "node1", "43"), "crl-in-parts")
+
+	s = play(t, s, reserves(s, "node2", "43"), stores(s, "node2", "43"))
+	if _, err := s.SignableCRL(testList.Slot, testList.Key, daemon1); err != nil {
+		t.Errorf("after a person has signed: %v", err)
+	}
 }
 
 func TestImportOnlyAdds(t *testing.T) {

@@ -114,7 +114,7 @@ func (t *Timeline) addCRLs(s *situation.Situation, caNames map[string]string) {
 		due := issuing.CRLDue(l.Current, t.now)
 		label, _ := issuing.KeyLabel(s.State, l.Slot, l.Key)
 		t.add(lane, Item{Kind: "CRL", Name: cmp.Or(caNames[l.Key], label), Ends: ends, Tone: t.tone(ends, due), path: paths.CRL(l.Slot, l.Key),
-			Automatic: l.Settings.Automatic && !due && !l.Current.Scoped && !s.State.Unconfirmed(l) && !closed[l.Slot]})
+			Automatic: l.Settings.Automatic && !due && !l.MayLackParts() && !s.State.Unconfirmed(l) && !closed[l.Slot]})
 	}
 }
 

@@ -78,8 +78,8 @@ func (v *Situation) crlProblems() (list []Problem) {
 		case l.TooLong() && !issuing.CRLDue(c, v.Now):
 			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s is valid for longer than the setting of %s.",
 				key, words.Plural(l.Settings.Days, "day")))
-		case c.Scoped && !issuing.CRLDue(c, v.Now):
-			toSign = append(toSign, about(crlExpires).withText("The imported CRL of %s may cover only some certificates.", key))
+		case l.MayLackParts() && !issuing.CRLDue(c, v.Now):
+			toSign = append(toSign, about(crlExpires).withText("An imported CRL of %s may cover only some certificates.", key))
 		case c.NextUpdate.IsZero():
 			toSign = append(toSign, about(crlExpires).withText("The revocation list (CRL) of %s does not say when the next one is due.", key))
 		case issuing.CRLDue(c, v.Now):
@@ -87,8 +87,8 @@ func (v *Situation) crlProblems() (list []Problem) {
 		}
 
 		for _, p := range toSign {
-			if l.Current.Scoped && l.Settings.Automatic {
-				p = p.addRemedy("Automatic renewal waits for that, because the imported CRL may have further parts: import those first.")
+			if l.MayLackParts() && l.Settings.Automatic {
+				p = p.addRemedy("Automatic renewal waits for that, because an imported CRL may have further parts: import those first.")
 			}
 			if who := v.WhoOpens(l.Slot, l.Key); who != "" {
 				p = p.addRemedy("%s", who)

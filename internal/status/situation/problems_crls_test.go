@@ -34,6 +34,7 @@ func TestCRLProblems(t *testing.T) {
 		"expired":          {fsm.CRL{Current: list(10, 9)}, Bad, "expired"},
 		"too long":         {fsm.CRL{Current: list(30, 3650)}, Warn, "longer than the setting of 365 days"},
 		"a part":           {fsm.CRL{Current: part}, Warn, "only some certificates"},
+		"an earlier part":  {fsm.CRL{Current: list(2, 365), Partial: true}, Warn, "only some certificates"},
 		"renamed":          {fsm.CRL{Current: renamed}, Warn, "earlier name"},
 		"incomplete":       {fsm.CRL{Current: list(2, 365), Revocations: revoked(time.Hour)}, Warn, "lacks 1 revocation"},
 		"long incomplete":  {fsm.CRL{Current: list(2, 365), Revocations: revoked(25 * time.Hour)}, Bad, "lacks 1 revocation"},
