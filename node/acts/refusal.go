@@ -14,6 +14,8 @@ const (
 	CodeLocked Reason = "code_locked" // the token is locked
 	SlotClosed Reason = "slot_closed" // the slot is not active on this node
 	KeyExists  Reason = "key_exists"  // a key with this label or ID exists
+
+	KeyImported Reason = "key_imported" // the token already has the key to be imported, under this label
 )
 
 type reasonError struct {

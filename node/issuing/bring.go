@@ -178,10 +178,8 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return Created{}, err
 	}
 
-	for _, k := range o.Keys {
-		if bytes.Equal(k.Public, key.Public) && bytes.Equal(k.Check, key.Check) {
-			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
-		}
+	if err := checkNotImported(slot, key, o.Keys); err != nil {
+		return Created{}, err
 	}
 
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
@@ -218,6 +216,21 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 	})
 
 	return made, err
+}
+
+// checkNotImported refuses a key that is among those of a token. The reason acts.KeyImported says that it has the same label there.
+func checkNotImported(slot string, key hsm.Key, onToken []hsm.Key) (refusal error) {
+	for _, k := range onToken {
+		if !bytes.Equal(k.Public, key.Public) || !bytes.Equal(k.Check, key.Check) {
+			continue
+		}
+
+		refusal = acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
+		if k.Label == key.Label {
+			return acts.Because(acts.KeyImported, refusal)
+		}
+	}
+	return refusal
 }
 
 // decryptUsage returns the usage that a key of this type needs to decrypt.

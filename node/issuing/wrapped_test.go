@@ -94,6 +94,24 @@ func TestBringWrapped(t *testing.T) {
 	}
 }
 
+func TestOnlyTheSameKeyAndLabelCountAsImported(t *testing.T) {
+	aes := func(label string, check byte) hsm.Key { return hsm.Key{Label: label, Check: []byte{check}} }
+	onToken := []hsm.Key{aes("copy", 1), aes("data", 1), aes("other", 2)}
+	for name, c := range map[string]struct {
+		key     hsm.Key
+		refused bool
+		reason  acts.Reason
+	}{
+		"the same":                 {aes("data", 1), true, acts.KeyImported},
+		"another key":              {aes("data", 3), false, ""},
+		"the key of another label": {aes("data", 2), true, ""},
+	} {
+		if err := checkNotImported("CA", c.key, onToken); (err != nil) != c.refused || acts.ReasonOf(err) != c.reason {
+			t.Errorf("%s: %v, with the reason %q", name, err, acts.ReasonOf(err))
+		}
+	}
+}
+
 // TestImportKeyEnds lets one import key expire while the node is down, and destroys another.
 func TestImportKeyEnds(t *testing.T) {
 	t.Parallel()

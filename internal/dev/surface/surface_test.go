@@ -46,6 +46,8 @@ var allowed = map[string]string{
 
 	"identity.LeafWith": "it is the released function Leaf with one more parameter",
 
+	"node/acts.KeyImported": "a further value of the released type Reason",
+
 	"node/coverage.CountTokens": "it counts the released type Tokens, as the coverage of that package does",
 
 	"node/approvals.CompareSets": policySets,

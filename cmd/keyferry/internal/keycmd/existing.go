@@ -4,6 +4,7 @@ package keycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
+	"github.com/keyferry/keyferry/internal/keys/keywrap"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -46,11 +49,6 @@ func existingImport(ctx context.Context, a *base.App, slot string, n issuing.New
 		return nil, err
 	}
 
-	if key.Public == nil {
-		compareWrappedAES(e, d)
-		return e, nil
-	}
-
 	fingerprint := syncpkg.Key{Public: key.Public.DER()}.Fingerprint()
 	if d.Key.Fingerprint != fingerprint {
 		e.Differs("it is another key than the one in the file")
@@ -71,12 +69,41 @@ func existingImport(ctx context.Context, a *base.App, slot string, n issuing.New
 	return e, nil
 }
 
-// compareWrappedAES compares only the type. The file may no longer open, and the cluster knows an AES key by another check value.
-func compareWrappedAES(e *base.Existing, d api.GetKeyResponse) {
+// existingAES compares a wrapped AES key with the key that has its label. Only the HSM can identify the key in the file, so this makes a
+// dry run of the import. A key that cannot be compared counts as different.
+func existingAES(ctx context.Context, a *base.App, slot string, n issuing.NewKey, wrapped keywrap.WrappedKey) (*base.Existing, error) {
+	e, d, err := keyWithLabel(ctx, a, slot, n)
+	if e == nil {
+		return nil, err
+	}
+
 	if !strings.HasPrefix(d.Key.Type, hsm.AES) {
 		e.Differs("its type is %s instead of AES", d.Key.Type)
 	}
-	e.Note = strings.TrimSpace("Its check value was not compared. " + e.Note)
+	if len(e.Differences) > 0 {
+		return e, nil
+	}
+
+	s, err := a.MemberStatus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(d.Holders, s.Node) {
+		e.Differs("it is not on %s, so it cannot be compared with the one in the file. Run this command on a node that has it", s.Node)
+		return e, nil
+	}
+
+	q := api.ImportWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, NewKey: issuing.NewKey{Label: n.Label}, WrappedKey: wrapped}
+	_, err = base.Foresee(ctx, a, api.ImportWrappedKey, q)
+	switch refusal, _ := errors.AsType[*api.Error](err); {
+	case err == nil:
+		e.Differs("it is another key than the one in the file")
+	case refusal == nil:
+		return nil, err
+	case refusal.Reason != acts.KeyImported:
+		e.Differs("Keyferry cannot confirm that it is the one in the file: %v", err)
+	}
+	return e, nil
 }
 
 // keyWithLabel finds the key that has the label of a new one, and compares the settings that creation and import have in common.

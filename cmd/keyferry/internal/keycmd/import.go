@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
+	"github.com/keyferry/keyferry/internal/keys/keywrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -30,6 +31,21 @@ type importedKey struct {
 
 // A keySender imports a key under the names in n.
 type keySender func(ctx context.Context, slot string, n issuing.NewKey) (issuing.Created, error)
+
+// An importFile is a key file or a wrapped key that was read.
+type importFile struct {
+	key     *keyfile.Key       // of a wrapped key, it has no private key, and of an AES key nothing at all
+	wrapped keywrap.WrappedKey // zero for a key file
+	send    keySender
+}
+
+// existing returns the key that has the label in n, compared with the one in the file.
+func (f importFile) existing(ctx context.Context, a *base.App, slot string, n issuing.NewKey) (*base.Existing, error) {
+	if f.wrapped.CheckValue != "" {
+		return existingAES(ctx, a, slot, n, f.wrapped)
+	}
+	return existingImport(ctx, a, slot, n, f.key)
+}
 
 func keysImport(a *base.App) *cobra.Command {
 	var n issuing.NewKey
@@ -55,10 +71,11 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 				return base.UsageError("name the key after the file, or with --label: programs find it by that")
 			}
 
-			key, send, err := readImport(a, c, args[1], choice, wrapped)
+			file, err := readImport(a, c, args[1], choice, wrapped)
 			if err != nil {
 				return err
 			}
+			key := file.key
 			defer clear(key.Private)
 
 			if len(key.Own) > 0 {
@@ -71,8 +88,8 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 				}
 			}
 
-			return a.Ensure(c, func() (*base.Existing, error) { return existingImport(c.Context(), a, args[0], n, key) }, func() error {
-				fingerprint, err := importKey(c.Context(), a, args[0], n, key, send)
+			return a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
+				fingerprint, err := importKey(c.Context(), a, args[0], n, key, file.send)
 				if err != nil {
 					return err
 				}
@@ -97,14 +114,14 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 	return base.AddIfNotExistsFlag(c)
 }
 
-// readImport reads a key file or a wrapped key. For a wrapped key, the result has no private key, and for an AES key nothing at all.
-func readImport(a *base.App, c *cobra.Command, path, choice string, flags wrappedFlags) (*keyfile.Key, keySender, error) {
+// readImport reads a key file or a wrapped key.
+func readImport(a *base.App, c *cobra.Command, path, choice string, flags wrappedFlags) (importFile, error) {
 	if flags.given() {
 		if err := flags.check(c); err != nil {
-			return nil, nil, err
+			return importFile{}, err
 		}
 		wrapped, key, err := flags.read(path)
-		return key, sendWrapped(a, wrapped), err
+		return importFile{key: key, wrapped: wrapped, send: sendWrapped(a, wrapped)}, err
 	}
 
 	asked := false
@@ -122,7 +139,7 @@ func readImport(a *base.App, c *cobra.Command, path, choice string, flags wrappe
 	if err != nil && !asked {
 		err = suggestWrapped(path, err)
 	}
-	return key, sendKeyFile(a, key), err
+	return importFile{key: key, send: sendKeyFile(a, key)}, err
 }
 
 // sendKeyFile returns the sender that wraps a key from a file for the HSM.
