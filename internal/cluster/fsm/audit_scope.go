@@ -4,9 +4,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // Each audit entry records which slots and keys it is about. Views use that to hide the entries of isolated slots (view_audit.go).
+
+// protocolClientScopes is the first protocol in which the entries that create or change a signing client name its keys.
+const protocolClientScopes = 7
 
 // A Scope names what an audit entry is about, so that no program has to read its detail.
 type Scope struct {
@@ -64,7 +69,26 @@ func (s *State) scopeOf(cmd Command) Scope {
 		r.keys = append(r.keys, act.Scope.Keys.Items()...)
 		r.related = act.Scope.Related
 	}
+	r.keys = append(r.keys, s.keysOfClient(cmd)...)
 	return Scope{Related: clipTo(r.related, maxRelated)}.with(s.existing(slots), r.keys...)
+}
+
+// keysOfClient returns the keys that a signing client can use once cmd has created or changed it. It returns nil for other commands,
+// and for a client that is not limited to named keys: that entry is about the whole slot.
+func (s *State) keysOfClient(cmd Command) []string {
+	var client SigningClient
+	switch c := cmd.(type) {
+	case *AddSigningClient:
+		client = c.Client
+	case *ChangeSigningClient:
+		client = c.appliedTo(client)
+	}
+	if len(client.Keys) == 0 || s.Protocol() < protocolClientScopes {
+		return nil
+	}
+
+	grant := access.Grant{Way: access.Client, Slot: client.Slot, KeyNames: client.Keys, Uses: client.Uses, Rights: client.Rights}
+	return s.withClientKeys(grant).Keys
 }
 
 // existing keeps the labels in list that a slot has or had. Recording other labels would let anyone fill the audit log through refused

@@ -47,6 +47,32 @@ func TestEntriesNameSlotsAndKeys(t *testing.T) {
 	}
 }
 
+func TestEntriesNameKeysOfClient(t *testing.T) {
+	s := play(t, purposeBase(t, labeled("key-1", "test", "")), reportsKey("node1", labeled("key-2", "release", "")))
+	added := play(t, s, step{"node1", anna, clientFor("test")})
+	change := changeOf("ci", func(c *ChangeSigningClient) {
+		c.Keys = []string{"release"}
+		c.Replaces = added.SigningClients["ci"].Version
+	})
+
+	for name, c := range map[string]struct {
+		before *State
+		cmd    Command
+		want   []string
+	}{
+		"by label and fingerprint": {s, clientFor("test", "key-2"), []string{"key-1", "key-2"}},
+		"changed":                  {added, change, []string{"key-2"}},
+		"all keys":                 {s, clientFor(), nil},
+		"with an older member":     {speaking(s, protocolClientScopes-1), clientFor("test"), nil},
+	} {
+		entries := play(t, c.before, step{"node1", anna, c.cmd}).Audit[len(c.before.Audit):]
+		i := slices.IndexFunc(entries, func(e Entry) bool { return e.Act == c.cmd.Kind() })
+		if i < 0 || !slices.Equal(entries[i].Keys.Items(), c.want) {
+			t.Errorf("%s: the entries are %+v, want one with the keys %v", name, entries, c.want)
+		}
+	}
+}
+
 func TestHashCoversScope(t *testing.T) {
 	seen := map[string]Scope{}
 	for _, sc := range []Scope{{}, {Scoped: true}, {Slots: ListOf("a")}, {Scoped: true, Slots: ListOf("a")}, {Scoped: true, Keys: ListOf("a")},
