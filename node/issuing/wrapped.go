@@ -126,7 +126,7 @@ func importedAES(n *NewKey) (hsm.Key, error) {
 	}
 
 	n.Kind = fsm.UseOther
-	n.Decrypt = false // it does anyway
+	n.Decrypt = false // an AES key decrypts without this option
 	id, err := n.checkNames()
 	return hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, ID: id, Label: n.Label, Usage: hsm.SecretUsage(hsm.AES), Sensitive: true, Extractable: true}, err
 }
