@@ -31,7 +31,7 @@ func byDaemon(commands []Command) (steps []step) {
 func throughSnapshot(t *testing.T, s *State) *State {
 	t.Helper()
 	var b bytes.Buffer
-	if err := WriteSnapshot(s, &b); err != nil {
+	if err := writeSnapshot(s, &b, snapshotLimits{total: maxSnapshot, record: maxRecord}); err != nil { // as for protocol 6
 		t.Fatal(err)
 	}
 	read, err := ReadSnapshot(&b)

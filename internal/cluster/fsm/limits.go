@@ -10,8 +10,11 @@ const (
 	// large package record and no more.
 	MaxCommand = 1 << 20
 
-	// maxRecord bounds one line of a snapshot. A record comes from one command and a few names.
+	// maxRecord bounds one line of a snapshot before protocolLongRecords. Most records come from one command and a few names.
 	maxRecord = 2 * MaxCommand
+
+	// maxLongRecord bounds one line since then. An Inventory has several lists by fingerprint, each of up to 3 MB for maxKeys.
+	maxLongRecord = 32 << 20
 
 	// maxSnapshot bounds a snapshot. 200 nodes that hold 5,000 keys in each of 4 slots fill about 1 GiB.
 	maxSnapshot = 4 << 30

@@ -25,7 +25,7 @@ func readSnapshot(from io.Reader, limit int64) (*State, error) {
 
 func readRecords(from io.Reader) (*State, error) {
 	lines := bufio.NewScanner(from)
-	lines.Buffer(make([]byte, 0, 64<<10), maxRecord)
+	lines.Buffer(make([]byte, 0, 64<<10), maxLongRecord)
 	r := reader{state: new(State)}
 	for n := 0; lines.Scan(); n++ {
 		if r.ended {
@@ -36,7 +36,7 @@ func readRecords(from io.Reader) (*State, error) {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, Errorf(Internal, "the snapshot cannot be read: one of its records has more than %d MiB", maxRecord>>20)
+		return nil, Errorf(Internal, "the snapshot cannot be read: one of its records has more than %d MiB", maxLongRecord>>20)
 	}
 	if err := lines.Err(); err != nil {
 		return nil, Errorf(Internal, "the snapshot cannot be read: %v", err)

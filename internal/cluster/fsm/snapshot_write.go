@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// protocolLongRecords is the first protocol whose programs read records of up to maxLongRecord.
+const protocolLongRecords = 7
+
 // snapshotLimits bounds the bytes of a snapshot, and those of each record in it.
 type snapshotLimits struct{ total, record int64 }
 
@@ -38,9 +41,11 @@ func (w *recordWriter) write(r record) error {
 	n := int64(w.line.Len())
 	w.size += n
 	switch {
+	case n > w.limits.record && n <= maxLongRecord:
+		return Errorf(Upgrade, "older nodes could not read a snapshot of the cluster's data, because its record %q has more than %d MiB: upgrade all nodes",
+			r.name(), w.limits.record>>20)
 	case n > w.limits.record:
-		return Errorf(Internal, "no node could read a snapshot of the cluster's data: its record %q has more than %d MiB",
-			strings.TrimSpace(r.Type+" "+r.Key+" "+r.Node), w.limits.record>>20)
+		return Errorf(Internal, "no node could read a snapshot of the cluster's data: its record %q has more than %d MiB", r.name(), maxLongRecord>>20)
 	case w.size > w.limits.total:
 		return Errorf(Full, "the cluster's data is too large for a snapshot, which can have %d GiB: remove unused slots or nodes", w.limits.total>>30)
 	}
@@ -49,6 +54,9 @@ func (w *recordWriter) write(r record) error {
 	return err
 }
 
+// name identifies a record in a message.
+func (r record) name() string { return strings.TrimSpace(r.Type + " " + r.Key + " " + r.Node) }
+
 // putAll writes one record per entry of m, in the order of its keys.
 func putAll[V any](w *recordWriter, kind string, m map[string]V) {
 	for _, k := range sorted(m) {
@@ -56,10 +64,14 @@ func putAll[V any](w *recordWriter, kind string, m map[string]V) {
 	}
 }
 
-// WriteSnapshot writes the canonical form of s. It fails if that is too large for ReadSnapshot, so that a snapshot which cannot be read
-// never replaces the log or a backup.
+// WriteSnapshot writes the canonical form of s. It fails if that is too large for any member to read, so that such a snapshot never
+// replaces the log or a backup.
 func WriteSnapshot(s *State, to io.Writer) error {
-	return writeSnapshot(s, to, snapshotLimits{total: maxSnapshot, record: maxRecord})
+	limits := snapshotLimits{total: maxSnapshot, record: maxLongRecord}
+	if s.Protocol() < protocolLongRecords {
+		limits.record = maxRecord
+	}
+	return writeSnapshot(s, to, limits)
 }
 
 func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
