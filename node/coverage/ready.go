@@ -58,6 +58,11 @@ const (
 
 // Ready returns whether a key is on enough nodes and tokens. It is a pure function of the state, the health of the nodes and the time.
 func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
+	return readiness(s, w, requirementOf(s.Slots[w.Slot], w.Nodes), seen, now)
+}
+
+// readiness is Ready for the requirement of w's slot and number of nodes.
+func readiness(s *fsm.State, w Wanted, required requirement, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
@@ -68,7 +73,6 @@ func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (
 		return Readiness{}, refuse(fsm.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
 
-	required := requirementOf(slot, w.Nodes)
 	part := required.participants
 	r := Readiness{Slot: w.Slot, Wanted: required.nodes, Nodes: []string{}, Missing: []Lack{}}
 	if r.Wanted < 1 || r.Wanted > len(part) {
@@ -132,12 +136,15 @@ func AllReady(s *fsm.State, keys []Wanted, seen func(string) acts.Seen, now time
 	var all Readinesses
 	var required requirement
 	for i, w := range keys {
-		r, err := Ready(s, w, seen, now)
+		if i == 0 { // all keys have the same slot and number of nodes
+			required = requirementOf(s.Slots[w.Slot], w.Nodes)
+		}
+
+		r, err := readiness(s, w, required, seen, now)
 		if err != nil {
 			return Readinesses{}, err
 		}
 		if i == 0 {
-			required = requirementOf(s.Slots[w.Slot], w.Nodes)
 			all.Slot = r.Slot
 			all.Wanted = r.Wanted
 			all.Nodes = slices.Clone(r.Nodes)
