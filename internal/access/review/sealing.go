@@ -105,7 +105,7 @@ func (c *comparison) unableToSeal(label string) []string {
 
 // listUnable names the nodes of unableToSeal, once in a review.
 func (c *comparison) listUnable(label string) {
-	const format = "Keys stay extractable on %s, where the HSM cannot change that. Their copies in other HSMs, also later ones, are made non-extractable."
+	const format = "Keys stay extractable on %s, where the HSM cannot change that. Their present and future copies in other HSMs are made non-extractable."
 	nodes := text.Some(c.unableToSeal(label), maxNames)
 	if !slices.Contains(c.review.Consequences, Consequence{Keys, "Slot " + label, fmt.Sprintf(format, nodes)}) {
 		c.add(Keys, "Slot "+label, format, nodes)

@@ -228,7 +228,7 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 	policyRows(p, row)
 	if len(p.StayExtractable) > 0 {
 		row("Keys stay extractable", "on "+strings.Join(p.StayExtractable, ", ")+", where the HSM cannot change that. "+
-			"Move the slot to another HSM there, or remove it there")
+			"On each such node, move the slot to another HSM or remove it")
 	}
 	if p.AwaitBackup > 0 {
 		row("Still extractable", base.Count(p.AwaitBackup, "key")+`, waiting for a backup on another machine: see "keyferry backup coverage"`)
