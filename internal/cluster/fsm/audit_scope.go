@@ -69,21 +69,14 @@ func (s *State) scopeOf(cmd Command) Scope {
 		r.keys = append(r.keys, act.Scope.Keys.Items()...)
 		r.related = act.Scope.Related
 	}
-	r.keys = append(r.keys, s.keysOfClient(cmd)...)
+	r.keys = append(r.keys, s.keysOfClient(r.client)...)
 	return Scope{Related: clipTo(r.related, maxRelated)}.with(s.existing(slots), r.keys...)
 }
 
-// keysOfClient returns the keys that a signing client can use once cmd has created or changed it. It returns nil for other commands,
-// and for a client that is not limited to named keys: that entry is about the whole slot.
-func (s *State) keysOfClient(cmd Command) []string {
-	var client SigningClient
-	switch c := cmd.(type) {
-	case *AddSigningClient:
-		client = c.Client
-	case *ChangeSigningClient:
-		client = c.appliedTo(client)
-	}
-	if len(client.Keys) == 0 || s.Protocol() < protocolClientScopes {
+// keysOfClient returns the keys that a signing client can use. It returns nil for a client that is not limited to named keys: its
+// entries are about the whole slot.
+func (s *State) keysOfClient(client *SigningClient) []string {
+	if client == nil || len(client.Keys) == 0 || s.Protocol() < protocolClientScopes {
 		return nil
 	}
 

@@ -45,7 +45,8 @@ type scope struct {
 	keys  []string // fingerprints, for approvers and the audit log
 	nodes []string // a waiting request ends when one of them is removed
 
-	related string // see Scope.Related
+	related string         // see Scope.Related
+	client  *SigningClient // as the command creates or changes it; its audit entries name that client's keys
 }
 
 // noScope is for a command that names no slot, key or member.
@@ -53,6 +54,9 @@ var noScope scope
 
 // ofSlot is the scope of a command for which a role for its slot is enough.
 func ofSlot(slot string, keys ...string) scope { return scope{slot: slot, keys: keys} }
+
+// ofClient is the scope of a command that creates or changes a signing client.
+func ofClient(client SigningClient) scope { return scope{slot: client.Slot, client: &client} }
 
 // naming is the scope of a command about a slot whose permission is for the whole cluster.
 func naming(slot string, keys ...string) scope { return scope{slots: []string{slot}, keys: keys} }

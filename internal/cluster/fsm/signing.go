@@ -99,7 +99,7 @@ func (c *AddSigningClient) Kind() string { return signingAdd }
 
 func (c *AddSigningClient) rules() rules {
 	p := &c.Client
-	return personal(ofSlot(p.Slot), effects{secret: p.credential() != SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
+	return personal(ofClient(*p), effects{secret: p.credential() != SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
 }
 
 func (c *AddSigningClient) describe() (string, string) {

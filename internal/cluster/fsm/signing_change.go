@@ -31,7 +31,7 @@ type ChangeSigningClient struct {
 func (c *ChangeSigningClient) Kind() string { return signingChange }
 
 func (c *ChangeSigningClient) rules() rules {
-	return personal(ofSlot(c.Slot), effects{access: c.addedAccess, alsoNow: sealingActs(c.Name, c.Slot, c.Rights)})
+	return personal(ofClient(c.appliedTo(SigningClient{})), effects{access: c.addedAccess, alsoNow: sealingActs(c.Name, c.Slot, c.Rights)})
 }
 
 func (c *ChangeSigningClient) describe() (string, string) {
