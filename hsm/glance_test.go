@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,18 +27,26 @@ func TestGlanceAtNothingNew(t *testing.T) {
 				}
 			}
 		}
+
+		// After writes, Keyferry touches a SoftHSM token with an object of its own, which a glance may see come and go.
+		// So the count begins again after such a change. 70 glances in a row read each object whole.
+		const mostChanges = 6
 		first := objects(t, tok)
-		for slices.ContainsFunc(first.Keys, func(k hsm.Key) bool { return k.Doubt.Code == hsm.DoubtLater }) {
-			first = objects(t, tok) // on a slow machine, one listing has no time to identify all keys
-		}
-		for range 70 {
-			o, err := tok.Glance(t.Context(), first.Generation)
-			if err != nil || !o.Unchanged {
-				t.Fatalf("nothing changed, but: %+v, %v", o, err)
+		generation, changes := first.Generation, 0
+		for unchanged := 0; unchanged < 70; unchanged++ {
+			o, err := tok.Glance(t.Context(), generation)
+			if err != nil || o.Effort.CPU <= 0 || o.Effort.Time <= 0 {
+				t.Fatalf("effort %+v, %v", o.Effort, err)
 			}
-			if o.Effort.CPU <= 0 || o.Effort.Time <= 0 {
-				t.Fatalf("effort %+v", o.Effort)
+			if o.Unchanged {
+				continue
 			}
+
+			changes++
+			if changes > mostChanges || !reflect.DeepEqual(o.Keys, first.Keys) || len(o.Data) > 0 {
+				t.Fatalf("nothing changed, but change %d shows: %+v", changes, o)
+			}
+			generation, unchanged = o.Generation, -1
 		}
 	})
 }

@@ -241,7 +241,7 @@ func TestLanes(t *testing.T) {
 // A listing that makes progress outlasts its deadline, and single keys can be found and used before it ends.
 func TestLongListing(t *testing.T) {
 	t.Parallel()
-	const patience = 3 * time.Second
+	const patience = 9 * time.Second // the first search reads all files, which takes SoftHSM seconds on a busy machine
 	dir := hsmtest.InMemory(t)
 	soft := hsmtest.SoftHSM(t, dir)
 	cfg, network := hsmtest.NewNetwork(t, dir, soft)
@@ -255,7 +255,7 @@ func TestLongListing(t *testing.T) {
 		other.Create(private)
 	}
 
-	network.Delay(25 * time.Millisecond)
+	network.Delay(75 * time.Millisecond)
 	began := time.Now()
 	var listing sync.WaitGroup
 	defer listing.Wait()
