@@ -47,6 +47,16 @@ func TestSelfTestSeparatesKinds(t *testing.T) {
 	}
 }
 
+// A token that generates no key for unwrapping cannot verify a backup, but still exchanges keys.
+func TestSelfTestSeparatesBackups(t *testing.T) {
+	t.Parallel()
+	tested := selfTest(t, openDevice(t, exampleDevice("refuses C_GenerateKey/4 107=1\n")))
+
+	if ec := lineOf(t, tested, "EC P-256"); !ec.OK || ec.BackupNote == "" || !strings.Contains(ec.Why(), "not backed up") {
+		t.Errorf("%+v", ec)
+	}
+}
+
 func TestSelfTestSeparatesDirections(t *testing.T) {
 	t.Parallel()
 	tested := selfTest(t, openDevice(t, exampleDevice("keeps-private 69\nrefuses C_UnwrapKey/3 0=3\n")))

@@ -30,13 +30,13 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	if receiveErr == nil {
 		receiveErr = t.receiveKind(in.scheme, spec, own, sendErr == nil)
 	}
-	if receiveErr == nil {
-		sendErr = cmp.Or(sendErr, backupErr)
-	}
 
 	result := ability("export and import "+spec.Kind(), sendErr, receiveErr)
 	result.BackupNote = noteOf(backupErr)
-	if advice := t.adviceOnce(cmp.Or(sendErr, receiveErr)); advice != "" {
+	if result.OK && backupErr != nil {
+		result.Note = "keys can be copied, but not backed up: " + result.BackupNote
+	}
+	if advice := t.adviceOnce(cmp.Or(sendErr, receiveErr, backupErr)); advice != "" {
 		result.Note += ". " + advice
 	}
 	return result

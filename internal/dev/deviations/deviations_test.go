@@ -42,6 +42,9 @@ var known = map[string]bool{
 	"hides */3 120":                           true,
 	"first-bytes; forces C_UnwrapKey/3 103=0": true,
 
+	// The self-test ruled out sending, because the token cannot verify a backup.
+	"refuses */4 107": false,
+
 	// The reference path receives keys there. A node could not tell its transport key from others, and says so.
 	"invents-id C_GenerateKeyPair; missing C_SetAttributeValue": false,
 

@@ -88,7 +88,18 @@ func (j *job) run() {
 	j.copyAll(hsm.OnlySend, d, j.peer, own)
 	j.copyAll(hsm.OnlyReceive, j.peer, d, j.incoming)
 	own = slices.DeleteFunc(own, func(k key) bool { return !j.says(k.KeySpec, hsm.OnlySend) || !j.says(k.KeySpec, hsm.OnlyReceive) })
+	own = slices.DeleteFunc(own, j.failsBackup)
 	j.works = j.restoreAll(own) == len(j.incoming)
+}
+
+// failsBackup returns whether the self-test rules out a backup of a key. If so, it checks that a backup does fail.
+func (j *job) failsBackup(k key) bool {
+	ruledOut := slices.ContainsFunc(j.tested, func(a hsm.Ability) bool { return a.Kind() == k.Kind() && a.BackupNote != "" })
+	if ruledOut {
+		_, err := j.backUp(k, rewrap.Address{Transport: must(ecdh.P521().GenerateKey(rand.Reader)).PublicKey().Bytes()})
+		j.compare("back up", k.KeySpec, false, err)
+	}
+	return ruledOut
 }
 
 // says returns whether keys of a kind go one way, according to the self-test.
@@ -124,11 +135,7 @@ func (j *job) copyAll(way string, from, to *device, keys []key) {
 			continue
 		}
 		for i, err := range to.receive(step, keys, func(k key) error { return from.copy(to, scheme, k) }) {
-			k := keys[i]
-			if err == nil && passed && !j.says(k.KeySpec, way) && j.says(k.KeySpec, hsm.OnlyReceive) { // then sending includes backups
-				_, err = j.backUp(k, rewrap.Address{Transport: must(ecdh.P521().GenerateKey(rand.Reader)).PublicKey().Bytes()})
-			}
-			j.compare(step, k.KeySpec, passed && j.says(k.KeySpec, way), err)
+			j.compare(step, keys[i].KeySpec, passed && j.says(keys[i].KeySpec, way), err)
 		}
 	}
 }

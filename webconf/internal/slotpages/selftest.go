@@ -20,13 +20,13 @@ func (t slotTest) Result() string {
 	}
 
 	result := fmt.Sprintf("Private keys of slot %s can be copied to %s and from it.", t.Slot, t.Node)
-	if slices.ContainsFunc(t.Failed(), func(a hsm.Ability) bool { return a.Kind() != "" }) {
+	if slices.ContainsFunc(t.Failed(), func(a hsm.Ability) bool { return a.Kind() != "" && !a.OK }) {
 		result += " Some types of keys cannot."
 	}
 	return result
 }
 
-// Failed returns the parts of the test that have failed.
+// Failed returns the parts of the test that have failed, if only for backups.
 func (t slotTest) Failed() []hsm.Ability {
-	return slices.DeleteFunc(slices.Clone(t.Abilities), func(a hsm.Ability) bool { return a.OK })
+	return slices.DeleteFunc(slices.Clone(t.Abilities), func(a hsm.Ability) bool { return a.OK && a.BackupNote == "" })
 }
