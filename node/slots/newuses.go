@@ -4,6 +4,7 @@ package slots
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,11 +45,17 @@ func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) 
 	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought the purposes of its earlier slot
 		return nil
 	}
+	return s.setFirstUses(ctx, actor, n.Label, n.Uses)
+}
 
-	set := &fsm.SetPartition{Slot: n.Label, Uses: slices.Compact(slices.Sorted(slices.Values(n.Uses))),
-		Accounts: fsm.AllAccounts, Replaces: new(uint64)}
-	if _, err := s.SetPartition(ctx, actor, set); err != nil {
-		return fmt.Errorf("the slot was created, but its allowed purposes are not set: %w", err)
+// setFirstUses sets the allowed purposes of a new slot. Another node that creates the slot at the same time may set the same ones first.
+func (s *Slots) setFirstUses(ctx context.Context, actor fsm.Actor, label string, uses []string) error {
+	uses = slices.Compact(slices.Sorted(slices.Values(uses)))
+	_, err := s.SetPartition(ctx, actor, &fsm.SetPartition{Slot: label, Uses: uses, Accounts: fsm.AllAccounts, Replaces: new(uint64)})
+
+	current := slices.Sorted(slices.Values(s.h.State().Slots[label].Partition.Uses))
+	if err == nil || (errors.Is(err, fsm.Changed) && slices.Equal(current, uses)) {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("the slot was created, but its allowed purposes are not set: %w", err)
 }
