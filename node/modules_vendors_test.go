@@ -8,9 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
@@ -76,7 +78,13 @@ func signEverywhere(t *testing.T, members []*Member, slot string) {
 		made[m.Name()] = newKey(t, m, slot, ecKey("made on "+m.Name()))
 	}
 
+	// Each token first runs its self-test and generates an RSA transport key, which can take more than a minute on a busy machine.
+	await.Until(t, 5*time.Minute, "each node has all keys", func() bool {
+		held := members[0].State().Keys[slot]
+		return !slices.ContainsFunc(members, func(m *Member) bool { return held[m.Name()].List().Len() < len(members) })
+	})
 	travelled(t, members, slot, len(members))
+
 	digest := sha256.Sum256([]byte("a certificate"))
 	for _, m := range members {
 		token, err := m.Slots.Token(slot)
