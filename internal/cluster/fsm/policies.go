@@ -175,12 +175,13 @@ func (c *SetPolicy) validate() error {
 // protocolImpossiblePolicies is the first protocol that refuses an impossible policy before its approval is requested.
 const protocolImpossiblePolicies = 7
 
-// allowed runs before policies are checked, so that nobody approves a policy that would then be refused.
+// allowed runs before policies are checked, so that nobody approves a policy that would then be refused. An author who has not seen
+// the current policy is told that first.
 func (c *SetPolicy) allowed(s *State, m Meta) error {
 	if s.Protocol() < protocolImpossiblePolicies {
 		return nil
 	}
-	return c.apply(s.scratchCopy(), m)
+	return check(s.unchanged(c), c.apply(s.scratchCopy(), m))
 }
 
 func (c *SetPolicy) apply(s *State, m Meta) error {
