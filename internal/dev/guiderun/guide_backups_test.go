@@ -1,7 +1,7 @@
 package guiderun
 
 // newestBackup matches the node that happens to have created the last backup.
-var newestBackup = []string{`pki-(node\d)-\d`, `\.tar on (node\d)`}
+var newestBackup = []string{`pki-(node\d)-\d`, `\.tar on (node\d)`, `destination \w+ of (node\d)`}
 
 func init() {
 	scenarios["backups"] = Scenario{Start: smallPKI, Varies: newestBackup, Steps: []Step{

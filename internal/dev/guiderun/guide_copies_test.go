@@ -18,7 +18,7 @@ func approveInWebConf(w *World, accounts ...string) {
 }
 
 func init() {
-	scenarios["key-coverage"] = Scenario{Start: backedUpPKI, Steps: []Step{
+	scenarios["key-coverage"] = Scenario{Start: backedUpPKI, Varies: newestBackup, Steps: []Step{
 		{Block: "--show gaps", Until: "(?s)issuing-2027.*root-2016", Before: func(w *World) {
 			w.On("node1").Type(`keyferry slots sync IssuingCA --sync files
 				keyferry keys create IssuingCA issuing-2027 --type ec-p384`)

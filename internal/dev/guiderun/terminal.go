@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	commandLimit = 2 * time.Minute
+	commandLimit = 10 * time.Minute      // the test of an HSM takes several minutes on a busy machine
 	promptLimit  = 10 * time.Second      // a prompt without an answer fails after this time
 	quiet        = 50 * time.Millisecond // without output, before the screen is searched for a prompt
 	mostAnswers  = 30                    // a command that asks more often does not accept an answer
