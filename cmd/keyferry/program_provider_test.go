@@ -36,7 +36,7 @@ func (m *machine) startHAProxy(t *testing.T) func(*testing.T) {
 	m.run13(t, "env", "OPENSSL_CONF=provider.cnf", "sh", "-ec", m.block(t, "openssl req")+m.block(t, "web.pem.key"))
 	address := fmt.Sprint("127.0.0.1:", hsmtest.Ports(t, 1))
 	frontend := strings.NewReplacer(":443", address, "/etc/haproxy", m.dir).Replace(m.block(t, "ssl crt"))
-	m.write(t, "haproxy.cfg", "global\nmaxconn 50\nfrontend web\nmode http\ntimeout client 1m"+frontend+"\n")
+	m.write(t, "haproxy.cfg", "global\nmaxconn 50\nfrontend web\nmode http\ntimeout client 1m\n"+frontend+"\n")
 	haproxy := m.startServer(t, debian13("env", "OPENSSL_CONF=provider.cnf", "haproxy", "-W", "-f", "haproxy.cfg")...)
 	awaitListener(t, "tcp", address)
 
