@@ -493,6 +493,10 @@ func TestClientObjects(t *testing.T) {
 		denied(p, p11client.Invalid, "only certificates", p11client.OpStore,
 			p11client.Store{Object: p11client.Object{Class: p11client.PrivateKey, Value: server.Value}})
 		denied(p, p11client.Unsupported, "RSA 512", p11client.OpGenerate, p11client.Generate{Type: "RSA", Bits: 512})
+		_, missingCurve := request(p, p11client.OpGenerate, p11client.Generate{Type: "EC", Curve: "P-224"})
+		if !p11client.LacksCurve(missingCurve) {
+			p.Errorf("a key on a curve that the node does not offer: %v", missingCurve)
+		}
 
 		denied(signer, p11client.RightDenied, "create", p11client.OpGenerate, p256("next", ""))
 		denied(signer, p11client.RightDenied, "rename", p11client.OpRename, renaming(server, "next", "server"))

@@ -51,6 +51,7 @@ type Error struct {
 	Retry   time.Duration `cbor:"3,keyasint,omitempty"` // how long to wait before retrying on this node
 
 	Lasting bool `cbor:"4,keyasint,omitempty"` // the node will fail in this way until a person acts
+	NoCurve bool `cbor:"5,keyasint,omitempty"` // with Unsupported: the HSM creates EC keys, but not on the requested curve
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -59,6 +60,9 @@ func (e *Error) Error() string { return e.Message }
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
+
+// LacksCurve reports whether an EC key was not created because of its curve.
+func LacksCurve(err error) bool { return err != nil && asError(err).NoCurve }
 
 // CodeOf returns the code of an error: empty for nil, and Unavailable for an error that did not come from a node.
 func CodeOf(err error) Code {

@@ -166,7 +166,10 @@ func (c *call) generateOnNode(mechanism uint64, g p11client.Generate) ([]p11clie
 	}
 
 	objects, err := c.slot.Generate(c.ctx, c.proof, g)
-	if p11client.CodeOf(err) == p11client.Unsupported && c.lacksSize(mechanism, g.Bits) {
+	switch {
+	case p11client.LacksCurve(err):
+		return nil, refusal(pkcs11.CKR_CURVE_NOT_SUPPORTED, "%v", err)
+	case p11client.CodeOf(err) == p11client.Unsupported && c.lacksSize(mechanism, g.Bits):
 		return nil, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "%v", err)
 	}
 	return objects, err

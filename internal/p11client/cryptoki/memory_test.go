@@ -216,6 +216,8 @@ func (s *memorySlot) Generate(ctx context.Context, p p11client.Proof, r p11clien
 		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	case r.Curve == "P-521":
 		key, err = ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	case r.Type == pubkey.EC:
+		err = &p11client.Error{Code: p11client.Unsupported, Message: "the stand-in has no such curve", NoCurve: true}
 	case r.Type == pubkey.Ed25519:
 		_, key, err = ed25519.GenerateKey(rand.Reader)
 	default:

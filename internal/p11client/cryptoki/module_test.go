@@ -528,6 +528,10 @@ func testRefusals(p program) {
 	}
 
 	p.want(pkcs11.CKR_MECHANISM_INVALID, second(p.GenerateKey(p.session, mech(pkcs11.CKM_DES3_KEY_GEN), nil)))
+	_, _, missingCurve := p.GenerateKeyPair(p.session, mech(pkcs11.CKM_EC_KEY_PAIR_GEN),
+		attributes{attr(pkcs11.CKA_EC_PARAMS, pubkey.Params("P-384"))}, attributes{onToken})
+	p.want(pkcs11.CKR_CURVE_NOT_SUPPORTED, missingCurve)
+
 	// The stand-in refuses both sizes, but only the first is a reason to.
 	for bits, want := range map[int]uint{2560: pkcs11.CKR_KEY_SIZE_RANGE, 3072: pkcs11.CKR_MECHANISM_INVALID} {
 		_, _, err := p.GenerateKeyPair(p.session, mech(pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN), attributes{attr(pkcs11.CKA_MODULUS_BITS, bits)}, attributes{onToken})

@@ -32,6 +32,7 @@ type fake struct {
 	latency  time.Duration
 	fails    map[string]p11client.Code // by operation; "" for all
 	lasting  bool                      // those failures need a person
+	noCurve  bool                      // those failures are about the curve of a new key
 	knows    string                    // the client's certificate
 	index    uint64
 	alone    bool // without a majority
@@ -95,7 +96,10 @@ func handle[Q, R any](f *fake, op p11client.Op[Q, R], answer func(p11client.Call
 
 		if code != "" {
 			e := p11client.Errorf(code, "%s says %s", f.name, code)
-			f.set(func() { e.Lasting = f.lasting })
+			f.set(func() {
+				e.Lasting = f.lasting
+				e.NoCurve = f.noCurve
+			})
 			return reply, e
 		}
 

@@ -197,6 +197,18 @@ func TestFailOver(t *testing.T) {
 		}
 	})
 
+	inRig(t, "the curve is the cause only if all nodes say so", func(r *rig) {
+		r.each(func(f *fake) { f.fail("generate", p11client.Unsupported) })
+		for _, f := range []*fake{r.a, r.b, r.c} {
+			f.set(func() { f.noCurve = true })
+			_, err := r.generate(false)
+			r.wantCode(err, p11client.Unsupported)
+			if p11client.LacksCurve(err) != (f == r.c) {
+				r.Errorf("with the nodes up to %s, LacksCurve is %v", f.name, p11client.LacksCurve(err))
+			}
+		}
+	})
+
 	inRig(t, "a caller gives up", func(r *rig) {
 		r.each((*fake).freeze)
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)

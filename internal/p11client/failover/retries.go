@@ -167,10 +167,12 @@ func (r *retryState) nextCheckIn(kind requestKind, lowest time.Duration, now tim
 func (r *retryState) finalError() error {
 	var reasons []string
 	var codes []p11client.Code
+	noCurve := true
 	for _, n := range r.nodes {
 		err := cmp.Or(r.byNode[n].err, errNoAnswer)
 		reasons = append(reasons, fmt.Sprintf("%s: %v", n.name, err))
 		codes = append(codes, p11client.CodeOf(err))
+		noCurve = noCurve && p11client.LacksCurve(err)
 	}
 	slices.Sort(codes)
 	codes = slices.Compact(codes)
@@ -182,5 +184,8 @@ func (r *retryState) finalError() error {
 	case slices.Equal(codes, []p11client.Code{p11client.NoKey, p11client.Unsupported}):
 		code = p11client.Unsupported // the reason of the nodes that have the key
 	}
-	return p11client.Errorf(code, "no node could do it (%s)", strings.Join(reasons, "; "))
+
+	final := p11client.Errorf(code, "no node could do it (%s)", strings.Join(reasons, "; "))
+	final.NoCurve = noCurve && code == p11client.Unsupported
+	return final
 }

@@ -87,6 +87,9 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 // refusedTemplate has CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT and CKR_FUNCTION_REJECTED.
 var refusedTemplate = []uint{0x13, 0xD1, 0x200}
 
+// refusedCurve has CKR_DOMAIN_PARAMS_INVALID and CKR_CURVE_NOT_SUPPORTED. PKCS#11 does not list curves, so some are refused only when tried.
+var refusedCurve = []uint{0x130, 0x140}
+
 // create creates a key on the token. A signing key does without CKA_DERIVE where an HSM refuses that.
 func (c *change) create(ctx context.Context, spec hsm.KeySpec) (hsm.Key, error) {
 	k, err := c.token.Generate(ctx, spec)
@@ -146,8 +149,10 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 	}
 
 	asked := hsm.KeySpec{Type: r.Type, Bits: r.Bits, Curve: r.Curve}
-	return asked, p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s",
+	refusal := p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s",
 		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
+	refusal.NoCurve = r.Type == pubkey.EC && slices.ContainsFunc(offered, func(s hsm.KeySpec) bool { return s.Type == pubkey.EC })
+	return asked, refusal
 }
 
 // secretKeySpec is keySpec for a secret key. One that wraps or unwraps does nothing else, or a client could read what it has wrapped.

@@ -5,6 +5,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -137,7 +138,10 @@ func toClientError(err error) *p11client.Error {
 		code = p11client.SlotClosed
 	}
 
-	return p11client.Errorf(code, "%s", err)
+	refusal := p11client.Errorf(code, "%s", err)
+	e, fromHSM := errors.AsType[*hsm.Error](err)
+	refusal.NoCurve = fromHSM && e.Code == hsm.Unsupported && slices.Contains(refusedCurve, e.RV)
+	return refusal
 }
 
 func busy(format string, args ...any) *p11client.Error {
