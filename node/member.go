@@ -469,6 +469,7 @@ func (m *Member) close() {
 	m.Cluster.Close() // a leader hands over while the link is still there
 	m.link.Close()
 	m.tasks.Wait()
+	m.Jobs.Close() // the tasks may have started more, which must end before the modules and the store do
 	m.Apps.StopDelivery(m.Slots.Reopening())
 	m.Signing.Stop()
 }

@@ -17,10 +17,11 @@ type Jobs struct {
 	h      *Host
 	ctx    context.Context
 	cancel context.CancelFunc
-	tasks  sync.WaitGroup
 
 	mu      sync.Mutex
 	running map[string]*Job
+	tasks   int       // goroutines that Close waits for; a WaitGroup would not allow one to start during the wait
+	ended   sync.Cond // signals the end of a task
 }
 
 // A Job is work that continues on a node after the request that started it. Only that node knows it.
@@ -84,15 +85,39 @@ func (j Job) Starter() fsm.Actor { return cmp.Or(j.For, j.Actor) }
 
 func newJobs(h *Host) *Jobs {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}}
+	j := &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}}
+	j.ended.L = &j.mu
+	return j
 }
 
 // Stop cancels the running jobs without waiting for them.
 func (j *Jobs) Stop() { j.cancel() }
 
+// Close cancels the jobs and waits for them. A job that starts afterwards is canceled from its beginning, and another call waits for it.
 func (j *Jobs) Close() {
 	j.Stop()
-	j.tasks.Wait()
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for j.tasks > 0 {
+		j.ended.Wait()
+	}
+}
+
+// background runs a task that Close waits for.
+func (j *Jobs) background(task func()) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.tasks++
+
+	go func() {
+		task()
+
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.tasks--
+		j.ended.Broadcast()
+	}()
 }
 
 // Start runs f as a job. Its context ends with the node, not with the request that began it.
@@ -118,7 +143,7 @@ func (j *Jobs) StartImport(slot, id string, actor fsm.Actor, f func(context.Cont
 
 func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
 	end := j.begin(job)
-	j.tasks.Go(func() { end(f(j.ctx, &Progress{j, job})) })
+	j.background(func() { end(f(j.ctx, &Progress{j, job})) })
 	return job
 }
 

@@ -90,7 +90,7 @@ func (j *Jobs) Detach(request context.Context, patience time.Duration, f func(co
 	became := make(chan string, 1)
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithCancel(context.WithValue(context.WithoutCancel(request), detachKey{}, became))
-	j.tasks.Go(func() {
+	j.background(func() {
 		defer cancel()
 		defer context.AfterFunc(j.ctx, cancel)()
 		ended <- f(ctx)

@@ -39,3 +39,35 @@ func TestJobIsThereAtItsEnd(t *testing.T) {
 		<-job.done
 	}
 }
+
+// The loops of a stopping node still start jobs. The race detector reports it if they may not.
+func TestJobStartsDuringClose(t *testing.T) {
+	db, err := store.Open(t.TempDir(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+
+	for range 20 {
+		jobs := newJobs(&Host{Store: db, Log: slog.New(slog.DiscardHandler)})
+		started := make(chan *Job, 2)
+		start := func() {
+			started <- jobs.Start("build", "slot/CA", fsm.Actor{}, func(ctx context.Context, _ *Progress) error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+		}
+
+		go start()
+		jobs.Close()
+		start()
+		both := []*Job{<-started, <-started}
+
+		jobs.Close()
+		for _, job := range both {
+			if job.State != JobFailed {
+				t.Fatalf("after Close, a job is %s", job.State)
+			}
+		}
+	}
+}

@@ -51,6 +51,7 @@ func Host(t testing.TB) *acts.Host {
 	t.Cleanup(func() {
 		h.Jobs.Close()
 		tasks.Wait()
+		h.Jobs.Close() // the tasks may have started more
 		c.Close()
 		s.Close()
 	})
