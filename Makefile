@@ -160,7 +160,9 @@ test-sequential:
 test-state:
 	$(GO_TEST) ./internal/cluster/fsm
 
+# The state machine's tests are only compiled here: make race needs them without the files of the search.
 test-raft:
+	$(GO) test $(RACE) -vet=off -c -o /dev/null ./internal/cluster/fsm
 	$(GO_TEST) $(RACE) ./cluster
 
 # The longest comes first.

@@ -25,9 +25,6 @@ func (s *State) Branch(node string, actor Actor, cmd Command) (*State, error) {
 	return next, err
 }
 
-// Clock returns the time of the last command.
-func (s *State) Clock() time.Time { return epoch.Add(time.Duration(s.Index) * time.Second) }
-
 // Deeds lists the kinds of commands that are not reserved for nodes, and the acts that nodes begin.
 func Deeds(t *testing.T) []string {
 	deeds := begunActs(t)

@@ -16,6 +16,9 @@ import (
 // epoch is when test histories begin; entry i comes i seconds later.
 var epoch = samples.Epoch
 
+// Clock returns the time of the last command.
+func (s *State) Clock() time.Time { return epoch.Add(time.Duration(s.Index) * time.Second) }
+
 func identityOf(name string) *x509.Certificate { return samples.Identity(name) }
 
 // testNode is a good Node called name.
