@@ -158,7 +158,8 @@ func wrapByOpenSSL(kek, plain []byte) []byte  { return rfc5649("-e", kek, plain)
 func unwrapByOpenSSL(kek, blob []byte) []byte { return rfc5649("-d", kek, blob) }
 
 func rfc5649(direction string, kek, input []byte) []byte {
-	cmd := exec.Command("openssl", "enc", direction, "-id-aes256-wrap-pad", "-iv", "A65959A6", "-K", hex.EncodeToString(kek))
+	// OpenSSL 3.5 wraps only input that has a name.
+	cmd := exec.Command("openssl", "enc", direction, "-id-aes256-wrap-pad", "-iv", "A65959A6", "-K", hex.EncodeToString(kek), "-in", "/dev/stdin")
 	cmd.Stdin = bytes.NewReader(input)
 	return must(cmd.Output())
 }
