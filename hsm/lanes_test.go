@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/miekg/pkcs11"
 )
 
@@ -70,6 +71,7 @@ func keyWithID(t *testing.T, o hsm.Objects, id []byte) hsm.Key {
 
 // The steps of a new key take the same calls on tokens of any size. Half of the old keys have no label, like Java's.
 func TestCallsForOneKey(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	source := newRemote(t, 1)
 	var counts []string
@@ -240,6 +242,7 @@ func TestLanes(t *testing.T) {
 
 // A listing that makes progress outlasts its deadline, and single keys can be found and used before it ends.
 func TestLongListing(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	const patience = 9 * time.Second // the first search reads all files, which takes SoftHSM seconds on a busy machine
 	dir := hsmtest.InMemory(t)

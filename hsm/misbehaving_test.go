@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/miekg/pkcs11"
 )
 
@@ -85,6 +86,7 @@ func works(t *testing.T, what string, tok *hsm.Token) {
 // TestMisbehavingModule has a module do what it should not. The call fails with its reason, or is made again; the module
 // beside it works meanwhile, and everything works again as soon as the module does, without a person.
 func TestMisbehavingModule(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	b := newBench(t)
 	for _, c := range []struct {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // exampleDevice is a stand-in that no profile knows, with some limits.
@@ -49,6 +50,7 @@ func TestSelfTestSeparatesKinds(t *testing.T) {
 
 // A token that generates no key for unwrapping cannot verify a backup, but still exchanges keys.
 func TestSelfTestSeparatesBackups(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	tested := selfTest(t, openDevice(t, exampleDevice("refuses C_GenerateKey/4 107=1\n")))
 
@@ -58,6 +60,7 @@ func TestSelfTestSeparatesBackups(t *testing.T) {
 }
 
 func TestSelfTestSeparatesDirections(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	tested := selfTest(t, openDevice(t, exampleDevice("keeps-private 69\nrefuses C_UnwrapKey/3 0=3\n")))
 

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/sys/progress"
 )
 
@@ -21,6 +22,7 @@ const tooFewForLanes = 7
 // A self-test on a network HSM runs steps at once, and has the result of one that does not. A device that is nearly full, or that
 // has few sessions, must not make the steps fail.
 func TestParallelSelfTest(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	const fault = "refuses C_UnwrapKey/4 100=10" // it cannot receive generic secrets
 	alone := newRemote(t, 0, fault)
@@ -60,6 +62,7 @@ func TestParallelSelfTest(t *testing.T) {
 
 // A test reports its steps, and begins again after a restart of the module, which need not wait for its end.
 func TestRecheckYieldsToRestart(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	r := newRemote(t, 0)
 	r.Delay(50 * time.Millisecond) // until the restart

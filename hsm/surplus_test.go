@@ -9,11 +9,13 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // SoftHSM never finds an object whose file it has read before the last buffer was written. The test cuts the files of a new
 // key for one look, as a writer that is interrupted there would leave them.
 func TestObjectReadTooEarly(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A serviceRig is an open token of a stand-in with a key, and a certificate for it that is not stored yet.
@@ -44,6 +45,7 @@ func (r serviceRig) store(t *testing.T) error {
 }
 
 func TestThrottledCallsAreRepeated(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	r := newServiceRig(t, "cloudhsm")
 	r.On(t, "throttles")
@@ -79,6 +81,7 @@ func TestRepetitionStoresNoCertificateTwice(t *testing.T) {
 }
 
 func TestRepetitionEnds(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	r := newServiceRig(t, "cloudhsm")
 	r.On(t, "full")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var challenge = []byte("a challenge of thirty-two bytes!")
@@ -342,6 +343,7 @@ func TestNotExtractable(t *testing.T) {
 // TestListWhileImporting is the reason for the worker's lock: without it SoftHSM hands out objects
 // without class or numbers, and fails signatures.
 func TestListWhileImporting(t *testing.T) {
+	testenv.Extended(t)
 	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "busy")
 	to := newReceiver(t, tok)
 	k := generate(t, tok, kinds[0], 1)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // The tests of this file try every position of a package. Up to the body that is Open each time. Within the body, what
@@ -37,6 +39,7 @@ func TestCutAnywhere(t *testing.T) {
 
 // TestFlipAnywhere flips each bit of a package.
 func TestFlipAnywhere(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	w := newWorld(t)
 	file := w.small(t)

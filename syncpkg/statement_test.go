@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func TestReceiverKeys(t *testing.T) {
@@ -97,6 +99,7 @@ func TestReceiptLargest(t *testing.T) {
 
 // TestStatementDamage cuts a statement everywhere, and flips a bit of each of its bytes.
 func TestStatementDamage(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	w := newWorld(t)
 	jws := []byte(result(SignReceiverKeys(w.receiverKeys("node3"), w.source))(t))

@@ -7,11 +7,14 @@ import (
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A member can send any command that is valid, and a panic in apply would stop every node, also after a restart. So each command of
 // the history is applied again with a few fields changed.
 func TestAlteredCommands(t *testing.T) {
+	testenv.Extended(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	s := new(State)
 	applied := 0

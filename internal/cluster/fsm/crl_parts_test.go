@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func longestImport() ImportCRL {
@@ -42,6 +44,7 @@ func throughSnapshot(t *testing.T, s *State) *State {
 }
 
 func TestLongListsComeInParts(t *testing.T) {
+	testenv.Extended(t)
 	c := longestImport()
 	end := step{"node1", anna, &EndAct{ID: "node1", Result: Done}}
 	s := listed(t, begins("node1", anna, ActImportCRL))

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // restoreOn restores a cluster on a node with a new HSM, and reads the snapshot as that node would.
@@ -245,6 +247,7 @@ func TestRecoveryCodeBeforeProtocol4(t *testing.T) {
 // Under each policy, with each role and each group of people: where the restore is allowed, real requests and votes enable every
 // account. Where it is refused, they could not, and the people whom it names are enough.
 func TestRestorersCanFinish(t *testing.T) {
+	testenv.Extended(t)
 	officer := RoleGrant{Role: SecurityOfficer}
 	crypto := RoleGrant{Role: CryptoOfficer}
 	base := play(t, manualSlot(t), person("olga", officer), person("otto", officer), person("cora", crypto), person("aud", RoleGrant{Role: Auditor}))

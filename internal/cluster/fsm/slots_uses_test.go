@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // slotRules say for each act and command about a slot what it takes, besides a role. The first word of a line is the rule.
@@ -158,6 +160,7 @@ var idle = []string{
 // Each operation, on a key of each kind, in a slot that is for one use, for none or for all, with tokens of each level, for each account:
 // what is not allowed is refused where it is applied, and everything else is done.
 func TestSlotsAreObeyed(t *testing.T) {
+	testenv.Extended(t)
 	rules := ruleOf()
 	var keys []Held
 	for _, kind := range KeyKinds() {

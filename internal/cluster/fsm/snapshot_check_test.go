@@ -3,10 +3,13 @@ package fsm
 import (
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // Whatever happens, a node that was away finds in the trail who has changed what decides over others.
 func TestCopiesAreExplained(t *testing.T) {
+	testenv.Extended(t)
 	var states []*State
 	s := new(State)
 	for _, st := range append(history(), succession()...) {
