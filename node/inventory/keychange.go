@@ -158,12 +158,24 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 // ReportDestroyed reports a token's content after this node has destroyed keys there. results are those of Change. Such keys count as
 // removed at once, without the second scan that a missing key otherwise needs.
 func (k *Keys) ReportDestroyed(ctx context.Context, slot string, results map[string]hsm.Changed) {
+	k.noteDestroyed(slot, results)
+	k.reportChange(ctx, slot)
+}
+
+// noteDestroyed waits for a running scan first. That scan may have listed the keys before they were destroyed, and would take them for
+// keys that have come back.
+func (k *Keys) noteDestroyed(slot string, results map[string]hsm.Changed) {
+	k.mu.Lock()
+	s := k.scanOf(slot)
+	k.mu.Unlock()
+
+	s.scanMu.Lock()
+	defer s.scanMu.Unlock()
 	for fp, c := range results {
 		if c.Err == nil {
 			k.history.destroyed(slot, fp)
 		}
 	}
-	k.reportChange(ctx, slot)
 }
 
 // onlyHere says why the key on a node is its last copy.
