@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/issuing"
 )
 
 // A playbook runs commands on the nodes of a new cluster.
@@ -71,6 +72,7 @@ func TestPlaybook(t *testing.T) {
 
 	p.formCluster()
 	p.createTwice()
+	p.loseRaces()
 	p.checkBackups()
 	p.reloadLibraries()
 	p.requestOnce()
@@ -124,6 +126,9 @@ func (p playbook) createTwice() {
 		{"keys certify web root --name Root --days 900", 1, "--days 30", `--days is "900" instead of "30"`},
 		{"keys certify web tls --purpose tls --host WWW.example.test --ca root", 1, "--host mail.example.test", "--host"},
 		{"keys crl enable web root", 1, "--public", "--public"},
+		{"slots create vault --for escrow --mode generated", 2, "", ""},
+		{"escrow create-master-key vault master", 1, "", ""},
+		{"escrow add web seal", 1, "", ""},
 		{"clients create server --slot web --pkcs11 --key tls --days 30", 1, "--rights sign,decrypt", "--rights"},
 		{"applications create nginx --slot web", 1, "--node node2", `--node is empty instead of "node2"`},
 		{"backup destinations create nas " + p.dir, 1, "", ""},
@@ -151,6 +156,23 @@ func (p playbook) createTwice() {
 		})
 	}
 	all.Wait()
+}
+
+// loseRaces makes the calls of commands that have found no object, just before another node created it.
+func (p playbook) loseRaces() {
+	ctx := api.RequestOnce(p.t.Context())
+	client := api.NewSocketClient(p.nodes[1].socket)
+
+	enable := api.SetCRLRequest{KeyRef: api.KeyRef{Slot: "web", Key: "root"}, CRLChange: issuing.CRLChange{On: new(true), Public: new(true)}}
+	_, err := api.SetCRL.Call(ctx, client, enable)
+	if api.CodeOf(err) != api.Conflict {
+		p.t.Errorf("switching on a CRL that is on: %v", err)
+	}
+
+	_, err = api.EscrowKey.Call(ctx, client, api.KeyRef{Slot: "web", Key: "seal"})
+	if api.CodeOf(err) != api.Conflict {
+		p.t.Errorf("taking a key into escrow that is there: %v", err)
+	}
 }
 
 // checkBackups expects the status 3 from each command that finds a backup wanting.

@@ -11,7 +11,8 @@ import (
 
 // Carry records, on the actor's word, a place at which the drilled file with a digest is kept under a name.
 func (b *Backups) Carry(ctx context.Context, actor fsm.Actor, sha256, name, place string) error {
-	_, err := b.h.Cluster.Apply(ctx, &fsm.CarryBackup{SHA256: sha256, Name: strings.TrimSpace(name), Place: strings.TrimSpace(place)}, actor)
+	carry := &fsm.CarryBackup{SHA256: sha256, Name: strings.TrimSpace(name), Place: strings.TrimSpace(place), Once: fsm.IsOnce(ctx)}
+	_, err := b.h.Cluster.Apply(ctx, carry, actor)
 	return err
 }
 

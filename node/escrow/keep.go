@@ -74,6 +74,9 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 	return err
 }
 
+// actTake is the act that takes an existing key into escrow.
+const actTake = "escrow.take"
+
 // Keep takes a key on a token of this node into escrow. The copy is tested before it is recorded, so that one that does not open
 // replaces nothing. It counts once the recorded copy is verified, for which Keep waits a moment.
 func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error {
@@ -106,6 +109,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 
 	put := &fsm.PutEscrowed{Key: keyforms.Fingerprint(key),
 		Escrowed: fsm.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
+	put.Once = act.Name == actTake && fsm.RequestsOnce(ctx, e.h.State()) // a key that is imported again may well have an old copy
 	if _, err := e.h.Cluster.Apply(ctx, put, act.Actor); err != nil {
 		return err
 	}
@@ -201,7 +205,7 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
 
-		act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot,
+		act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: actTake, Object: "slot/" + slot,
 			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
 		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {

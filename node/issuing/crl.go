@@ -272,6 +272,10 @@ func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint str
 	}
 
 	was := l.Settings
+	if was.On && fsm.IsOnce(ctx) && change.applyTo(was).On { // otherwise Replaces lets the cluster refuse all but the first command
+		return &fsm.Error{Code: fsm.Conflict, Message: "CRLs are already switched on for this key"}
+	}
+
 	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: change.applyTo(was)}
 	if set.Settings.On && !was.On {
 		h, err := c.signingKey(ctx, actor, slot, fingerprint)

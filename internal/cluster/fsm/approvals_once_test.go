@@ -40,6 +40,22 @@ func TestRequestOnce(t *testing.T) {
 	}
 }
 
+func TestOnceReplacesNothing(t *testing.T) {
+	carriesOnce := func(place string) step {
+		st := carries(1, place)
+		st.cmd.(*CarryBackup).Once = true
+		return st
+	}
+	s := play(t, carriedRoot(t), carriesOnce("bank"))
+	refusedFor(t, s, carriesOnce("bank"), "carried-exists")
+
+	escrowsOnce := step{"node1", anna, testEscrowed("key-1", "master-1")}
+	escrowsOnce.cmd.(*PutEscrowed).Once = true
+	s = ruled(t, escrowHistory()...)
+	s = play(t, s, step{"node1", anna, taking("first", "key-1")}, step{"node1", anna, taking("second", "key-1")}, escrowsOnce)
+	refusedFor(t, s, escrowsOnce, "escrow-exists")
+}
+
 func TestRequestsForDifferentThings(t *testing.T) {
 	for name, pair := range map[string][2]Command{
 		"the CRLs of two keys":       {&SetCRL{Of: CRLRef{"CA", "key-1"}}, &SetCRL{Of: CRLRef{"CA", "key-2"}}},

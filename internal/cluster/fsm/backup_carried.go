@@ -205,6 +205,7 @@ type CarryBackup struct {
 	SHA256 string `json:"sha256"`
 	Name   string `json:"name"`
 	Place  string `json:"place"`
+	Once   bool   `json:"once,omitempty"` // the file must not have the place yet: see RequestOnce
 }
 
 func (c *CarryBackup) Kind() string { return backupCarry }
@@ -224,6 +225,8 @@ func CheckPlace(place string) error { return checkLine("the place", place, maxPl
 func (c *CarryBackup) apply(s *State, m Meta) error {
 	f, drilled := s.Backup.Files[c.SHA256]
 	switch {
+	case c.Once && slices.ContainsFunc(f.Places, func(k KeptAt) bool { return k.Place == c.Place }):
+		return refuse("carried-exists", clip(c.Place))
 	case !drilled || f.Void != "":
 		return refuse("carried-not-drilled")
 	case f.Opens != s.Backup.Opens():

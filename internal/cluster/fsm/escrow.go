@@ -114,6 +114,8 @@ func joinClipped(names []string) string { return clipTo(strings.Join(names, ", "
 type PutEscrowed struct {
 	Key      string   `json:"key"` // fingerprint
 	Escrowed Escrowed `json:"escrowed"`
+
+	Once bool `json:"once,omitempty" since:"7"` // it must not replace a copy: see RequestOnce
 }
 
 func (c *PutEscrowed) Kind() string { return escrowPut }
@@ -143,7 +145,12 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	if e.Master != s.Escrow.ActiveMaster() {
 		return refuse("escrow-changed")
 	}
-	if _, again := s.Escrow.Keys[c.Key]; !again && len(s.Escrow.Keys) >= maxEscrowed {
+
+	_, again := s.Escrow.Keys[c.Key]
+	if again && c.Once {
+		return refuse("escrow-exists", clip(e.Label))
+	}
+	if !again && len(s.Escrow.Keys) >= maxEscrowed {
 		return refuse("escrow-full", len(s.Escrow.Keys))
 	}
 	if err := check(s.CheckReplaceEscrowed(c.Key), s.checkEscrowGuards(e, seat)); err != nil {

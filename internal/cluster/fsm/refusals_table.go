@@ -444,6 +444,7 @@ var refusals = map[string]refusal{
 	"escrow-without-action": {Conflict, "the key %q is not taken into escrow, because no action for that is under way on node %q: try again"},
 	"escrow-masters-full":   {Full, "there are %s master escrow keys, which is the maximum: remove one first"},
 	"escrow-full":           {Full, "%s keys are in escrow, which is the maximum: remove some first"},
+	"escrow-exists":         {Conflict, "the key %q is already in escrow"},
 	"escrow-no-master":      {Conflict, "slot %q has no master escrow key: create one there first"},
 	"escrow-slot-low":       {Conflict, "slot %q cannot be the default escrow slot: its security level is too low for keys of slot %q, which has level %s"},
 	"escrow-level": {Conflict,
@@ -490,6 +491,7 @@ var refusals = map[string]refusal{
 		"activate the slots, and run a drill with it first"},
 	"carried-other-secrets": {Conflict, "the recovery code or the smart cards have changed since this backup was created: " +
 		"download a new one, and run a drill with it"},
+	"carried-exists":         {Conflict, "the place %q is already recorded for this backup"},
 	"carried-places-full":    {Full, "a carried backup can have %s places: remove one first"},
 	"carried-full":           {Full, "%s carried backups are recorded, which is the limit: remove the record of an older one first"},
 	"no-carried":             {NotFound, "no such carried backup is recorded"},
