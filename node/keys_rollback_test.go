@@ -55,6 +55,34 @@ func TestOldCopyOfATokenFollows(t *testing.T) {
 	awaitName("old", before)
 }
 
+// An old copy is recognized as soon as the cluster knows a new name, whether the node has renamed the key or has followed another node.
+func TestOldCopyRightAfterARename(t *testing.T) {
+	t.Parallel()
+	for renamer, name := range []string{"renamed here", "renamed on another node"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRetiring(t, 2)
+			fp := r.make("old")[0]
+			renamed := func() bool {
+				held := r.state().Keys["zones"]
+				return held["node1"].List().Get(fp).Label == "new" && held["node2"].List().Get(fp).Label == "new"
+			}
+
+			copied := r.copied(t)
+			err := r.members[renamer].Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			nodetest.Eventually(t, "both nodes have reported the new name", renamed)
+
+			r.exchange(t, copied)
+			nodetest.Eventually(t, "node1 has read the old copy", func() bool { return r.members[0].Keys.Look(t.Context(), "zones") == nil })
+			nodetest.Settle(t, r.members...)
+			nodetest.Eventually(t, "both nodes have the new name again", renamed)
+		})
+	}
+}
+
 // When a rename or a removal returns, the cluster knows its result, even if the request was canceled right after the token was changed.
 func TestChangesAreReportedAtOnce(t *testing.T) {
 	t.Parallel()

@@ -342,7 +342,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	}
 
 	if again.IsZero() {
-		again = k.markChanges(ctx, label, s, token)
+		again = k.markOldCopy(ctx, label, s, token)
 	}
 
 	ripe, err := k.reportKeyless(ctx, label, s)
@@ -410,9 +410,11 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
+	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
+		return again, err
+	}
 
 	for _, r := range reports {
-		s.rollback.noteChanges(r, known)
 		if _, err := k.h.Cluster.Apply(ctx, r, k.h.Self()); err != nil {
 			return again, err
 		}

@@ -252,11 +252,7 @@ func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 	if len(left.Keys) == len(k.Keys) {
 		return nil
 	}
-	if err := m.h.Store.Put(store.Marks, k.Slot, left); err != nil {
-		return err
-	}
-	k.set(left)
-	return nil
+	return m.keep(k, left)
 }
 
 // write puts a new mark on a token, and records the keys that are there. Nothing is written while Keyferry's own key is being created.
@@ -272,25 +268,12 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, nil
 	}
 
-	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8))}
-	if k.on(token, own) { // the new mark also covers the keys of the old one
-		next.Text = own.Label
-		for h := range known.Values() {
-			for _, c := range markDigests(h) {
-				if k.covered[c] {
-					next.Keys = append(next.Keys, c)
-				}
-			}
-		}
-	}
-
-	if err := m.h.Store.Put(store.Marks, label, next); err != nil {
+	next, err := m.begin(label, token, k, own, known)
+	if err != nil {
 		return false, err
 	}
-
-	k.set(next)
 	if err := token.Rename(ctx, own, own.ID, next.Next); err != nil {
-		return false, fmt.Errorf("the HSM does not keep a new label on Keyferry's own key there: %w", err)
+		return false, fmt.Errorf("%w: %w", errKeepsNoMark, err)
 	}
 
 	after, err := k.list(ctx, token, m.h.State().Protocol())
@@ -298,7 +281,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, err
 	}
 	if own, found = ownKey(after); !found || own.Label != next.Next {
-		return false, errors.New("the HSM does not keep a new label on Keyferry's own key there")
+		return false, errKeepsNoMark
 	}
 
 	protocol := m.h.State().Protocol()
@@ -314,13 +297,43 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		}
 	}
 
+	err = m.finish(k, next)
+	return err == nil, err
+}
+
+var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's own key there")
+
+// begin journals the mark that is to replace the label of own. Until finish is called, the token may show either of the two.
+func (m *marks) begin(label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
+	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8))}
+	if k.on(token, own) { // the new mark also covers the keys of the old one
+		next.Text = own.Label
+		for h := range known.Values() {
+			for _, c := range markDigests(h) {
+				if k.covered[c] {
+					next.Keys = append(next.Keys, c)
+				}
+			}
+		}
+	}
+
+	return next, m.keep(k, next)
+}
+
+// finish records that the token shows the new mark.
+func (m *marks) finish(k *markedSlot, next mark) error {
 	next.Text = next.Next
 	next.Next = ""
-	if err := m.h.Store.Put(store.Marks, label, next); err != nil {
-		return false, err
+	return m.keep(k, next)
+}
+
+// keep stores a mark as the last one of its slot.
+func (m *marks) keep(k *markedSlot, next mark) error {
+	if err := m.h.Store.Put(store.Marks, next.Slot, next); err != nil {
+		return err
 	}
 	k.set(next)
-	return true, nil
+	return nil
 }
 
 // list returns the objects of a token for a new mark, with current readings of Keyferry's own key and of the keys that the mark will add.

@@ -1,12 +1,15 @@
 // This file tells a token that was restored from an old copy from one on which a program has changed names and certificates back. Other
-// nodes must follow the program, but not the old copy. So after each change that an old copy would undo, the node writes a new mark (see
-// marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the others.
+// nodes must follow the program, but not the old copy. So before it reports a change that an old copy would undo, the node writes a new
+// mark (see marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the
+// others.
 
 package inventory
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -17,12 +20,22 @@ import (
 
 // A rollbackWatch notices that the token of one slot was put back. It is guarded by slotScan.scanMu.
 type rollbackWatch struct {
-	own      hsm.Key // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
-	outdated bool    // the token shows another mark than the last one
-	current  bool    // it shows the last one
-	due      bool    // a change was reported since the last mark
-	compared string  // the outdated mark for which confirmMark has read all objects
+	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
+	outdated bool              // the token shows another mark than the last one
+	current  bool              // it shows the last one
+	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
+	compared string            // the outdated mark for which confirmMark has read all objects
 }
+
+// A naming is what an old copy would take back of a key.
+type naming struct {
+	id     string
+	label  string
+	certs  fsm.Certs
+	stored string
+}
+
+func namingOf(h fsm.Held) naming { return naming{h.ID, h.Label, h.Certs, h.Stored} }
 
 // watchesRollback reports whether the marks on this node's token can reveal an old copy that other nodes would follow. They cannot if other
 // nodes write to the same token. A device that copies keys under its own wrapping key restores them one by one, without the mark.
@@ -73,7 +86,7 @@ func (k *Keys) confirmMark(ctx context.Context, label string, s *slotScan, token
 func anyChanged(found, known map[string]fsm.Held) bool {
 	for fp, h := range found {
 		was, listed := known[fp]
-		if listed && (h.ID != was.ID || h.Label != was.Label || h.Certs != was.Certs || h.Stored != was.Stored) {
+		if listed && namingOf(h) != namingOf(was) {
 			return true
 		}
 	}
@@ -99,23 +112,98 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 	return nil
 }
 
-// noteChanges records whether a report has a change that other nodes would take back with an old copy: a new name, or another certificate.
+// changesIn returns the changes in reports that other nodes would take back with an old copy: a new name, or another certificate.
 // The loss of a first certificate is only a deletion, which they do not follow without proof.
-func (w *rollbackWatch) noteChanges(r *fsm.ReportKeys, known map[string]fsm.Held) {
-	for _, h := range r.Put {
-		was, listed := known[h.Fingerprint]
-		renamed := h.ID != was.ID || h.Label != was.Label
-		recertified := was.Certs != "" && (h.Certs != was.Certs || h.Stored != was.Stored)
-		w.due = w.due || (listed && (renamed || recertified))
+func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
+	changes := map[string]naming{}
+	for _, r := range reports {
+		for _, h := range r.Put {
+			was, listed := known[h.Fingerprint]
+			renamed := h.ID != was.ID || h.Label != was.Label
+			recertified := was.Certs != "" && (h.Certs != was.Certs || h.Stored != was.Stored)
+			if listed && (renamed || recertified) {
+				changes[h.Fingerprint] = namingOf(h)
+			}
+		}
 	}
+	return changes
 }
 
-// markChanges writes a new mark after a change, and on a token that was put back. It returns when to try again. The cluster must know the
-// result of the last scan.
-func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
+// markChanges writes a new mark before changes are reported. If the mark came afterwards, a node that stopped in between would not
+// recognize a copy from before the changes. A token that was put back gets its mark from markOldCopy instead.
+func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token, changes map[string]naming) error {
+	w := &s.rollback
+	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
+		w.marked = nil
+		return nil
+	}
+	if len(changes) == 0 || maps.Equal(changes, w.marked) {
+		w.marked = changes
+		return nil
+	}
+
+	err := k.replaceMark(ctx, label, w, token)
+	if errors.Is(err, errKeepsNoMark) { // such a token must still report its changes
+		k.warnUnmarked(label, err)
+	} else if err != nil {
+		return fmt.Errorf("marking the token before its changes are reported: %w", err)
+	}
+
+	w.marked = changes
+	return nil
+}
+
+// replaceMark writes a mark that covers no further keys. So it reads only Keyferry's own key, and need not wait for an import or a removal.
+func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, token *hsm.Token) error {
+	last, err := k.marks.of(label)
+	if err != nil {
+		return err
+	}
+
+	own, err := rereadOwnKey(ctx, token, w.own)
+	if err != nil {
+		return err
+	}
+	if own.Label == "" || (w.current && !last.on(token, own)) { // a new mark would hide an old copy from the next scan
+		return errors.New("the token was replaced during the scan")
+	}
+
+	next, err := k.marks.begin(label, token, last, own, k.h.State().Keys[label][k.h.Name()].List())
+	if err != nil {
+		return err
+	}
+
+	// The result is read back, because an error does not say whether the HSM has refused the label or has failed.
+	refusal := token.Rename(ctx, own, own.ID, next.Next)
+	own, err = rereadOwnKey(ctx, token, own)
+	if err != nil {
+		return err
+	}
+	if own.Label != next.Next {
+		return errors.Join(errKeepsNoMark, refusal)
+	}
+
+	w.own = own
+	w.current = true
+	return k.marks.finish(last, next)
+}
+
+// rereadOwnKey returns Keyferry's own key with its current label, or the zero Key if it is gone.
+func rereadOwnKey(ctx context.Context, token *hsm.Token, own hsm.Key) (hsm.Key, error) {
+	objects, err := token.Reread(ctx, []hsm.Ref{own.Ref})
+	if err != nil {
+		return hsm.Key{}, err
+	}
+	own, _ = ownKey(objects)
+	return own, nil
+}
+
+// markOldCopy writes a new mark on a token that was put back, and returns when to try again. The cluster must know the result of the last
+// scan, because the old names count as changes from then on.
+func (k *Keys) markOldCopy(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
 	w := &s.rollback
 	state := k.h.State()
-	if !(w.due || w.outdated) || !k.watchesRollback(state, label, token) || k.marks.removing(label) {
+	if !w.outdated || !k.watchesRollback(state, label, token) || k.marks.removing(label) {
 		return again
 	}
 
@@ -130,11 +218,14 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 		return last.next
 	}
 
-	// A token that keeps no mark is not asked again before the next change.
-	w.due = false
 	w.outdated = false
-	if _, err := k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), w.current); err != nil {
-		k.h.Log.Warn("if this token is restored from an old copy, other nodes may take its names and certificates", "slot", label, "error", err)
+	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), false)
+	if err != nil {
+		k.warnUnmarked(label, err)
 	}
 	return again
+}
+
+func (k *Keys) warnUnmarked(label string, err error) {
+	k.h.Log.Warn("if this token is restored from an old copy, other nodes may take its names and certificates", "slot", label, "error", err)
 }
