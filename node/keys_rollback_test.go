@@ -4,6 +4,10 @@ import (
 	"context"
 	"testing"
 
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -80,6 +84,48 @@ func TestOldCopyRightAfterARename(t *testing.T) {
 			nodetest.Settle(t, r.members...)
 			nodetest.Eventually(t, "both nodes have the new name again", renamed)
 		})
+	}
+}
+
+// A program renames a key, and a stand-in makes the new mark fail. After a crash, the node marks the token first. After a
+// refusal, it reports the name without a new mark.
+func TestRenameWhoseMarkFails(t *testing.T) {
+	t.Parallel()
+	var soft hsm.Config
+	var faulty *hsmtest.Faulty
+	members := newCluster(t, 2, func(c *Config) {
+		if c.Name == "node1" {
+			soft = hsm.Config{Path: c.Modules[0].Path, Env: c.Modules[0].Env}
+		}
+		misbehaving(t, "node1", &faulty)(c)
+	})
+
+	first := members[0]
+	newSlot(t, members, "zones", fsm.Manual)
+	travellers(t, first, "zones", fsm.SyncPolicy{Mode: fsm.Automatic})
+	key := newKey(t, first, "zones", ecKey("old"))
+	travelled(t, members, "zones", 1)
+	program := hsmtest.NewForeign(t, soft, "zones", manualCode)
+
+	rename := func(label string, fault hsmtest.Fault) (mark string) {
+		t.Helper()
+		faulty.Set(t, fault)
+		program.Relabel(key.ID, label)
+		nodetest.Eventually(t, "node1 reports the name "+label, func() bool {
+			return first.State().Keys["zones"]["node1"].List().Get(keyforms.Fingerprint(key)).Label == label
+		})
+		return need(store.Get[struct{ Text string }](first.node.store, store.Marks, "zones"))(t).Text
+	}
+
+	mark := rename("after a crash", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Crash, Once: true})
+	if mark == "" || !faulty.Happened() {
+		t.Errorf("the name was reported with the mark %q, and the module has crashed: %t", mark, faulty.Happened())
+	}
+
+	refusal := hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_READ_ONLY}
+	kept := rename("after a refusal", refusal)
+	if kept != mark {
+		t.Errorf("the HSM has refused a new mark, but the node expects %q instead of %q", kept, mark)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
+	"github.com/keyferry/keyferry/node/tokens"
 )
 
 // A rollbackWatch notices that the token of one slot was put back. It is guarded by slotScan.scanMu.
@@ -173,8 +174,12 @@ func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, 
 		return err
 	}
 
-	// The result is read back, because an error does not say whether the HSM has refused the label or has failed.
 	refusal := token.Rename(ctx, own, own.ID, next.Next)
+	if tokens.Interrupted(refusal) {
+		return refusal
+	}
+
+	// Only the label that is read back shows whether the HSM keeps it.
 	own, err = rereadOwnKey(ctx, token, own)
 	if err != nil {
 		return err
