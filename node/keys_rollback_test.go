@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/miekg/pkcs11"
@@ -87,8 +88,8 @@ func TestOldCopyRightAfterARename(t *testing.T) {
 	}
 }
 
-// A program renames a key, and a stand-in makes the new mark fail. After a crash, the node marks the token first. After a
-// refusal, it reports the name without a new mark.
+// A program renames a key, and a stand-in makes the new mark fail. After one crash, the node still marks the token first. If the mark
+// keeps failing, the node reports the name without it.
 func TestRenameWhoseMarkFails(t *testing.T) {
 	t.Parallel()
 	var soft hsm.Config
@@ -122,11 +123,41 @@ func TestRenameWhoseMarkFails(t *testing.T) {
 		t.Errorf("the name was reported with the mark %q, and the module has crashed: %t", mark, faulty.Happened())
 	}
 
-	refusal := hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_READ_ONLY}
-	kept := rename("after a refusal", refusal)
-	if kept != mark {
-		t.Errorf("the HSM has refused a new mark, but the node expects %q instead of %q", kept, mark)
+	refused := rename("after a refusal", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_READ_ONLY})
+	crashed := rename("after many crashes", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Crash})
+	if refused != mark || crashed != mark {
+		t.Errorf("the token has kept the mark %q, but the node expects %q after a refusal, and %q after many crashes", mark, refused, crashed)
 	}
+
+	rename("on a full HSM", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY})
+	if !need(store.Get[struct{ Due bool }](first.node.store, store.Marks, "zones"))(t).Due {
+		t.Error("no mark is due after a rename on a full HSM")
+	}
+}
+
+// A key is renamed while its slot has one token. That token gets its mark when another node could follow it.
+func TestRenameOnTheOnlyTokenIsMarkedLater(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 2)
+	first := members[0]
+	newSlot(t, members[:1], "zones", fsm.Manual)
+	fp := keyforms.Fingerprint(newKey(t, first, "zones", ecKey("old")))
+	err := errors.Join(first.Keys.Look(t.Context(), "zones"), first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	type mark struct {
+		Text string
+		Due  bool
+	}
+	stored := func() mark { return need(store.Get[mark](first.node.store, store.Marks, "zones"))(t) }
+	if stored() != (mark{Due: true}) {
+		t.Fatalf("the only token has the record %+v", stored())
+	}
+
+	newSlot(t, members[1:], "zones", fsm.Manual)
+	nodetest.Eventually(t, "node1 has marked its token", func() bool { return stored().Text != "" && !stored().Due })
 }
 
 // When a rename or a removal returns, the cluster knows its result, even if the request was canceled right after the token was changed.

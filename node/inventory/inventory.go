@@ -342,7 +342,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	}
 
 	if again.IsZero() {
-		again = k.markOldCopy(ctx, label, s, token)
+		again = k.markLate(ctx, label, s, token)
 	}
 
 	ripe, err := k.reportKeyless(ctx, label, s)

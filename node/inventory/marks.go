@@ -35,6 +35,7 @@ type mark struct {
 	Text   string   `json:"text"`
 	Next   string   `json:"next,omitempty"` // the label that is being written, and may be on the token already
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
+	Due    bool     `json:"due,omitempty"`  // a change was reported without a new mark, so one must follow
 }
 
 // on reports whether a token still has this mark. own is Keyferry's own key on that token.
@@ -305,7 +306,7 @@ var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's
 
 // begin journals the mark that is to replace the label of own. Until finish is called, the token may show either of the two.
 func (m *marks) begin(label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
-	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8))}
+	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8)), Due: k.Due}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for h := range known.Values() {
@@ -324,6 +325,19 @@ func (m *marks) begin(label string, token *hsm.Token, k *markedSlot, own hsm.Key
 func (m *marks) finish(k *markedSlot, next mark) error {
 	next.Text = next.Next
 	next.Next = ""
+	next.Due = false
+	return m.keep(k, next)
+}
+
+// setDue records whether a slot's token still needs a mark for a reported change.
+func (m *marks) setDue(label string, k *markedSlot, due bool) error {
+	if k.Due == due {
+		return nil
+	}
+
+	next := k.mark
+	next.Slot = label
+	next.Due = due
 	return m.keep(k, next)
 }
 

@@ -25,6 +25,7 @@ type rollbackWatch struct {
 	outdated bool              // the token shows another mark than the last one
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
+	crashes  int               // how often in a row the module has exited or hung while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
 }
 
@@ -130,37 +131,42 @@ func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]
 	return changes
 }
 
+// maxMarkCrashes ends the attempts at a mark, because a module that always fails there would otherwise never report a key again.
+const maxMarkCrashes = 3
+
 // markChanges writes a new mark before changes are reported. If the mark came afterwards, a node that stopped in between would not
-// recognize a copy from before the changes. A token that was put back gets its mark from markOldCopy instead.
+// recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
 func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token, changes map[string]naming) error {
 	w := &s.rollback
-	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
-		w.marked = nil
-		return nil
-	}
 	if len(changes) == 0 || maps.Equal(changes, w.marked) {
 		w.marked = changes
 		return nil
 	}
 
-	err := k.replaceMark(ctx, label, w, token)
-	if errors.Is(err, errKeepsNoMark) { // such a token must still report its changes
-		k.warnUnmarked(label, err)
-	} else if err != nil {
-		return fmt.Errorf("marking the token before its changes are reported: %w", err)
-	}
-
-	w.marked = changes
-	return nil
-}
-
-// replaceMark writes a mark that covers no further keys. So it reads only Keyferry's own key, and need not wait for an import or a removal.
-func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, token *hsm.Token) error {
 	last, err := k.marks.of(label)
 	if err != nil {
 		return err
 	}
+	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
+		w.marked = nil
+		return k.marks.setDue(label, last, true)
+	}
 
+	err = k.replaceMark(ctx, label, w, token, last)
+	if errors.Is(err, errKeepsNoMark) { // such a token must still report its changes
+		err = k.noteUnmarked(label, last, err)
+	}
+	if err != nil {
+		return fmt.Errorf("marking the token before its changes are reported: %w", err)
+	}
+
+	w.marked = changes
+	w.crashes = 0
+	return nil
+}
+
+// replaceMark writes a mark that covers no further keys, so it need not wait for an import or a removal.
+func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, token *hsm.Token, last *markedSlot) error {
 	own, err := rereadOwnKey(ctx, token, w.own)
 	if err != nil {
 		return err
@@ -176,7 +182,11 @@ func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, 
 
 	refusal := token.Rename(ctx, own, own.ID, next.Next)
 	if tokens.Interrupted(refusal) {
-		return refusal
+		w.crashes++
+		if w.crashes < maxMarkCrashes {
+			return refusal
+		}
+		return errors.Join(errKeepsNoMark, refusal)
 	}
 
 	// Only the label that is read back shows whether the HSM keeps it.
@@ -203,12 +213,12 @@ func rereadOwnKey(ctx context.Context, token *hsm.Token, own hsm.Key) (hsm.Key, 
 	return own, nil
 }
 
-// markOldCopy writes a new mark on a token that was put back, and returns when to try again. The cluster must know the result of the last
-// scan, because the old names count as changes from then on.
-func (k *Keys) markOldCopy(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
+// markLate writes a new mark on a token that was put back, or that could not get one before a change was reported. It returns when to try
+// again. The cluster must know the result of the last scan, because the names of an old copy would count as changes afterwards.
+func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
 	w := &s.rollback
 	state := k.h.State()
-	if !w.outdated || !k.watchesRollback(state, label, token) || k.marks.removing(label) {
+	if w.own.Label == "" || !k.watchesRollback(state, label, token) || k.marks.removing(label) {
 		return again
 	}
 
@@ -216,21 +226,34 @@ func (k *Keys) markOldCopy(ctx context.Context, label string, s *slotScan, token
 	if err != nil {
 		return time.Now().Add(scanRetry)
 	}
+
+	resting := time.Now().Before(last.next)
+	if !w.outdated && (!last.Due || resting) { // an HSM that stays full must not keep the scan unsettled
+		return again
+	}
 	if importing, err := journal.Importing(k.h.Store, label); err != nil || importing { // the end of the import triggers a scan
 		return again
 	}
-	if time.Now().Before(last.next) {
+	if resting {
 		return last.next
 	}
 
 	w.outdated = false
-	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), false)
+	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), w.current)
 	if err != nil {
-		k.warnUnmarked(label, err)
+		err = k.noteUnmarked(label, last, err)
+	}
+	if err != nil {
+		return time.Now().Add(scanRetry)
 	}
 	return again
 }
 
-func (k *Keys) warnUnmarked(label string, err error) {
-	k.h.Log.Warn("if this token is restored from an old copy, other nodes may take its names and certificates", "slot", label, "error", err)
+// noteUnmarked logs why a token has got no new mark. If the cause can pass, the mark stays due. Otherwise the token is not asked again
+// before the next change.
+func (k *Keys) noteUnmarked(label string, last *markedSlot, cause error) error {
+	k.h.Log.Warn("if this token is restored from an old copy, other nodes may take its names and certificates", "slot", label, "error", cause)
+	e, ofHSM := errors.AsType[*hsm.Error](cause)
+	passes := ofHSM && (e.Code == hsm.DiskFull || hsm.Transient(e.RV))
+	return k.marks.setDue(label, last, passes)
 }
