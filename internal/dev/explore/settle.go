@@ -145,6 +145,16 @@ func (w *world) checkMembers(m *machine, s status) error {
 	return nil
 }
 
+// learnClosed records the slots that a restore has closed again on a node, as it does when its checklist is finished.
+func (w *world) learnClosed(m *machine, l slotList) {
+	for _, here := range l.Here {
+		s := m.seats[here.Label]
+		if s != nil && w.restored && here.ClosedBy != "" {
+			s.closed = true
+		}
+	}
+}
+
 // checkSeats checks that a node knows which slots are open, on itself and on the others.
 func (w *world) checkSeats(m *machine, l slotList) error {
 	if len(l.Here) != len(m.seats) {
@@ -155,9 +165,6 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 		s := m.seats[here.Label]
 		if s != nil && !s.failed && (here.State == "failed" || (here.Mode == "generated" && here.State != "active")) {
 			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
-		}
-		if s != nil && w.restored && here.ClosedBy != "" { // a restore closes it again when its checklist is finished
-			s.closed = true
 		}
 		if s == nil || s.closed == (here.State == "active") {
 			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)

@@ -179,7 +179,11 @@ func (w *world) observeNodes() (*view, error) {
 		if err := w.checkMembers(m, s); err != nil {
 			return nil, err
 		}
-		if err := w.checkSeats(m, l); err != nil {
+		w.learnClosed(m, l)
+	}
+
+	for _, m := range w.running() {
+		if err := w.checkSeats(m, v.slots[m.name]); err != nil {
 			return nil, err
 		}
 	}
