@@ -255,6 +255,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		s.trackLosses(c, s.Keys[c.Slot][m.Node], &held, m)
 		held.forgetKept(c)
 	}
+	s.dropSurvivors(c, &held)
 	held.settleRemovals(c)
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose

@@ -19,6 +19,10 @@ import (
 // ProtocolExpected is the first protocol that records vanished keys, who has decided to destroy a key, and which keys drills have tested.
 const ProtocolExpected = 5
 
+// protocolOwnRemovals is the first protocol in which the removal of a last copy does not explain the later loss of a copy that was out of
+// reach at that time, such as one on an offline node.
+const protocolOwnRemovals = 7
+
 const (
 	actVanished     = "key.vanished"
 	keysConfirmLoss = "keys.confirm-loss"
@@ -179,7 +183,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 		s.logLastLosses(before, m)
 	}
 
-	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(v.Slot, v.Key) }), m)
+	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(before, v) }), m)
 	s.trackCertificates(before, cmd, m)
 }
 
@@ -251,29 +255,62 @@ func (s *State) goneEarlier() (gone []Vanished) {
 }
 
 // accountsFor reports whether a key has not vanished: it is on a token, has a destruction order, or a person has removed its last copy.
-func (s *State) accountsFor(slot string, h Held) bool {
-	fp := h.Fingerprint
-	for _, inv := range s.Keys[slot] {
+func (s *State) accountsFor(before *State, v Vanished) bool {
+	fp := v.Key.Fingerprint
+	_, ordered := s.Destruction(v.Slot, fp)
+	if ordered {
+		return true
+	}
+
+	for node, inv := range s.Keys[v.Slot] {
 		g := inv.Gone[fp]
-		if inv.List().Has(fp) || (g.Confirmed && !g.At.Before(h.Since)) { // a removal before the key came back does not count
+		decided := g.Confirmed && !g.At.Before(v.Key.Since) // a removal before the key came back does not count
+		if inv.List().Has(fp) || (decided && before.removalCovers(node, v)) {
 			return true
 		}
 	}
-	_, ordered := s.Destruction(slot, fp)
-	return ordered
+	return false
+}
+
+// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost.
+func (s *State) removalCovers(node string, v Vanished) bool {
+	return s.Protocol() < protocolOwnRemovals || node == v.Node || slices.Contains(s.Slots[v.Slot].changesWith(node), v.Node)
 }
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
-// because the node reports the removal only after the act, when it is sure that the key is gone.
+// because the node reports the removal only after the act, when it is sure that the key is gone. It also goes to the nodes that are
+// removing the key already, because any of them may be the last to report.
 func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	keys := c.Keys.Items()
-	inv := s.Keys[c.Slot][m.Node]
-	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || inv.List().Get(keys[0].Fingerprint).Fingerprint == "" {
+	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || !s.Keys[c.Slot][m.Node].List().Has(keys[0].Fingerprint) {
 		return
 	}
-	inv.Ending = with(inv.Ending, keys[0].Fingerprint, m.Time.Add(removalLife))
-	maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
-	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, inv))
+
+	fp := keys[0].Fingerprint
+	for _, node := range sorted(s.Keys[c.Slot]) {
+		inv := s.Keys[c.Slot][node]
+		alsoRemoves := inv.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
+		if node != m.Node && !alsoRemoves {
+			continue
+		}
+
+		inv.Ending = with(inv.Ending, fp, m.Time.Add(removalLife))
+		maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
+		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+	}
+}
+
+// dropSurvivors drops what expectRemoval has noted for the keys that have survived their removal, so that their later loss is noticed.
+func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
+	if s.Protocol() < protocolOwnRemovals {
+		return
+	}
+
+	for fp, act := range held.Removing {
+		if slices.Contains(c.Survived, act) {
+			held.Ending = orNil(without(held.Ending, fp))
+		}
+	}
 }
 
 // takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement.

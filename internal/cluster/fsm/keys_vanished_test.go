@@ -69,6 +69,50 @@ func TestLastCopy(t *testing.T) {
 	}
 }
 
+// A person who accepts the loss of a key decides about the copies that go with that removal, and not about one that stays.
+func TestLastCopyBesideAnother(t *testing.T) {
+	last := func(node string, offline ...string) step {
+		st := beginsRemoval(node, "last-"+node, offline...)
+		st.cmd.(*BeginAct).Last = true
+		return st
+	}
+	besideOffline := []step{last("node1", "node2"), reportsGone("node1")}
+	together := []step{beginsRemoval("node2", "first"), last("node1")}
+	survives := func(node, act string) step {
+		return byNode(node, &ReportKeys{Slot: "payments", Survived: []string{act}})
+	}
+	linked := []step{{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByDevice}}}}
+
+	for name, c := range map[string]struct {
+		steps []step
+		cause string // empty: it has not vanished
+	}{
+		"the offline copy stays":       {besideOffline, ""},
+		"the offline copy is deleted":  {slices.Concat(besideOffline, []step{reportsGone("node2")}), VanishedDeleted},
+		"the offline node is removed":  {slices.Concat(besideOffline, []step{{"node1", anna, &RemoveNode{Node: "node2"}}}), VanishedWithNode},
+		"the offline copy is removed":  {slices.Concat(besideOffline, []step{last("node2"), reportsGone("node2")}), ""},
+		"the device removes the other": {slices.Concat(linked, besideOffline, []step{reportsGone("node2")}), ""},
+		"together, in order":           {slices.Concat(together, []step{reportsGone("node2"), reportsGone("node1")}), ""},
+		"together, overtaken":          {slices.Concat(together, []step{reportsGone("node1"), reportsGone("node2")}), ""},
+		"the first copy survives":      {slices.Concat(together, []step{reportsGone("node1"), survives("node2", "first"), reportsGone("node2")}), VanishedDeleted},
+		"the last copy survives":       {slices.Concat(together, []step{reportsGone("node2"), survives("node1", "last-node1"), reportsGone("node1")}), VanishedDeleted},
+	} {
+		s := playLosing(t, twoCopies(t), c.steps...)
+		if v, _ := s.VanishedKey("payments", "root"); v.Cause != c.cause {
+			t.Errorf("%s: cause %q, want %q", name, v.Cause, c.cause)
+		}
+	}
+
+	s := twoCopies(t)
+	older := s.Nodes["node2"]
+	older.Protocol = protocolOwnRemovals - 1
+	s.Nodes = with(s.Nodes, "node2", older)
+	s = playLosing(t, s, append(besideOffline, reportsGone("node2"))...)
+	if len(s.Vanished) > 0 {
+		t.Error("an older node would reach another state")
+	}
+}
+
 // A key that a person restores returns to all nodes. One that a program creates again does not.
 func TestRestoredKeyReturnsEverywhere(t *testing.T) {
 	s := play(t, lonely(t), deletes("node1", "ksk"), deletes("node2", "ksk"), deletes("node3", "ksk"))
