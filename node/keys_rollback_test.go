@@ -88,8 +88,8 @@ func TestOldCopyRightAfterARename(t *testing.T) {
 	}
 }
 
-// A program renames a key, and a stand-in makes the new mark fail. After one crash, the node still marks the token first. If the mark
-// keeps failing, the node reports the name without it.
+// A program renames a key, and a stand-in makes the new mark fail. After one crash or device error, the node still marks the token
+// first. If the mark keeps failing, the node reports the name without it.
 func TestRenameWhoseMarkFails(t *testing.T) {
 	t.Parallel()
 	var soft hsm.Config
@@ -121,6 +121,12 @@ func TestRenameWhoseMarkFails(t *testing.T) {
 	mark := rename("after a crash", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Crash, Once: true})
 	if mark == "" || !faulty.Happened() {
 		t.Errorf("the name was reported with the mark %q, and the module has crashed: %t", mark, faulty.Happened())
+	}
+
+	before := mark
+	mark = rename("after a device error", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR, Once: true})
+	if mark == before {
+		t.Error("after one device error, the name was reported without a new mark")
 	}
 
 	refused := rename("after a refusal", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_READ_ONLY})
@@ -158,6 +164,33 @@ func TestRenameOnTheOnlyTokenIsMarkedLater(t *testing.T) {
 
 	newSlot(t, members[1:], "zones", fsm.Manual)
 	nodetest.Eventually(t, "node1 has marked its token", func() bool { return stored().Text != "" && !stored().Due })
+}
+
+// A stand-in crashes while the node writes a mark that has been due since a rename.
+func TestDueMarkOutlastsACrash(t *testing.T) {
+	t.Parallel()
+	var faulty *hsmtest.Faulty
+	members := newCluster(t, 2, misbehaving(t, "node1", &faulty))
+	first := members[0]
+	newSlot(t, members[:1], "zones", fsm.Manual)
+	fp := keyforms.Fingerprint(newKey(t, first, "zones", ecKey("old")))
+	err := errors.Join(first.Keys.Look(t.Context(), "zones"), first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	faulty.Set(t, hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Crash, Once: true})
+	newSlot(t, members[1:], "zones", fsm.Manual)
+	nodetest.Eventually(t, "the module has crashed", faulty.Happened)
+	nodetest.Eventually(t, "node1 has read its token again", func() bool { return first.Keys.Look(t.Context(), "zones") == nil })
+
+	mark := need(store.Get[struct {
+		Text string
+		Due  bool
+	}](first.node.store, store.Marks, "zones"))(t)
+	if mark.Text == "" && !mark.Due {
+		t.Error("the token has no mark, and none is due")
+	}
 }
 
 // When a rename or a removal returns, the cluster knows its result, even if the request was canceled right after the token was changed.

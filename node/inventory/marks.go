@@ -269,12 +269,9 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, nil
 	}
 
-	next, err := m.begin(label, token, k, own, known)
+	next, err := m.begin(ctx, label, token, k, own, known)
 	if err != nil {
 		return false, err
-	}
-	if err := token.Rename(ctx, own, own.ID, next.Next); err != nil {
-		return false, fmt.Errorf("%w: %w", errKeepsNoMark, err)
 	}
 
 	after, err := k.list(ctx, token, m.h.State().Protocol())
@@ -302,10 +299,47 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 	return err == nil, err
 }
 
+// replace puts a new mark on a token, and returns Keyferry's own key with it. The mark covers no further keys, so it need not wait for an
+// import or a removal. For current, see write.
+func (m *marks) replace(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, current bool) (hsm.Key, error) {
+	own, err := rereadOwnKey(ctx, token, own)
+	if err != nil {
+		return own, err
+	}
+	if own.Label == "" || (current && !k.on(token, own)) {
+		return own, errors.New("the token was replaced during the scan")
+	}
+
+	next, err := m.begin(ctx, label, token, k, own, m.h.State().Keys[label][m.h.Name()].List())
+	if err != nil {
+		return own, err
+	}
+
+	own, err = rereadOwnKey(ctx, token, own)
+	if err != nil {
+		return own, err
+	}
+	if own.Label != next.Next {
+		return own, errKeepsNoMark
+	}
+	return own, m.finish(k, next)
+}
+
+// rereadOwnKey returns Keyferry's own key with its current label, or the zero Key if it is gone.
+func rereadOwnKey(ctx context.Context, token *hsm.Token, own hsm.Key) (hsm.Key, error) {
+	objects, err := token.Reread(ctx, []hsm.Ref{own.Ref})
+	if err != nil {
+		return hsm.Key{}, err
+	}
+	own, _ = ownKey(objects)
+	return own, nil
+}
+
 var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's own key there")
 
-// begin journals the mark that is to replace the label of own. Until finish is called, the token may show either of the two.
-func (m *marks) begin(label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
+// begin journals a new mark, and writes it into the label of own. Until finish is called, the token may show either of the two. Only a label
+// that is read back proves that the HSM keeps it.
+func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
 	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8)), Due: k.Due}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
@@ -318,7 +352,15 @@ func (m *marks) begin(label string, token *hsm.Token, k *markedSlot, own hsm.Key
 		}
 	}
 
-	return next, m.keep(k, next)
+	if err := m.keep(k, next); err != nil {
+		return next, err
+	}
+
+	err := token.Rename(ctx, own, own.ID, next.Next)
+	if err != nil && ctx.Err() == nil {
+		return next, fmt.Errorf("%w: %w", errKeepsNoMark, err)
+	}
+	return next, err
 }
 
 // finish records that the token shows the new mark.

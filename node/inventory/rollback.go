@@ -25,7 +25,7 @@ type rollbackWatch struct {
 	outdated bool              // the token shows another mark than the last one
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
-	crashes  int               // how often in a row the module has exited or hung while it wrote a mark
+	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
 }
 
@@ -131,8 +131,22 @@ func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]
 	return changes
 }
 
-// maxMarkCrashes ends the attempts at a mark, because a module that always fails there would otherwise never report a key again.
-const maxMarkCrashes = 3
+// maxMarkFailures ends the attempts at a mark, because a module that always fails there would otherwise never report a key again.
+const maxMarkFailures = 3
+
+// deviceError is CKR_DEVICE_ERROR, which may be transient.
+const deviceError = 0x30
+
+// mayRetry counts a failure of the module, and reports whether the mark is worth another attempt. A refusal of the label is not.
+func (w *rollbackWatch) mayRetry(cause error) bool {
+	e, ofHSM := errors.AsType[*hsm.Error](cause)
+	if !tokens.Interrupted(cause) && (!ofHSM || e.RV != deviceError) {
+		return false
+	}
+
+	w.failures++
+	return w.failures < maxMarkFailures
+}
 
 // markChanges writes a new mark before changes are reported. If the mark came afterwards, a node that stopped in between would not
 // recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
@@ -152,8 +166,12 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 		return k.marks.setDue(label, last, true)
 	}
 
-	err = k.replaceMark(ctx, label, w, token, last)
-	if errors.Is(err, errKeepsNoMark) { // such a token must still report its changes
+	own, err := k.marks.replace(ctx, label, token, last, w.own, w.current)
+	if err == nil {
+		w.own = own
+		w.current = true
+	}
+	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) { // such a token must still report its changes
 		err = k.noteUnmarked(label, last, err)
 	}
 	if err != nil {
@@ -161,56 +179,8 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 	}
 
 	w.marked = changes
-	w.crashes = 0
+	w.failures = 0
 	return nil
-}
-
-// replaceMark writes a mark that covers no further keys, so it need not wait for an import or a removal.
-func (k *Keys) replaceMark(ctx context.Context, label string, w *rollbackWatch, token *hsm.Token, last *markedSlot) error {
-	own, err := rereadOwnKey(ctx, token, w.own)
-	if err != nil {
-		return err
-	}
-	if own.Label == "" || (w.current && !last.on(token, own)) { // a new mark would hide an old copy from the next scan
-		return errors.New("the token was replaced during the scan")
-	}
-
-	next, err := k.marks.begin(label, token, last, own, k.h.State().Keys[label][k.h.Name()].List())
-	if err != nil {
-		return err
-	}
-
-	refusal := token.Rename(ctx, own, own.ID, next.Next)
-	if tokens.Interrupted(refusal) {
-		w.crashes++
-		if w.crashes < maxMarkCrashes {
-			return refusal
-		}
-		return errors.Join(errKeepsNoMark, refusal)
-	}
-
-	// Only the label that is read back shows whether the HSM keeps it.
-	own, err = rereadOwnKey(ctx, token, own)
-	if err != nil {
-		return err
-	}
-	if own.Label != next.Next {
-		return errors.Join(errKeepsNoMark, refusal)
-	}
-
-	w.own = own
-	w.current = true
-	return k.marks.finish(last, next)
-}
-
-// rereadOwnKey returns Keyferry's own key with its current label, or the zero Key if it is gone.
-func rereadOwnKey(ctx context.Context, token *hsm.Token, own hsm.Key) (hsm.Key, error) {
-	objects, err := token.Reread(ctx, []hsm.Ref{own.Ref})
-	if err != nil {
-		return hsm.Key{}, err
-	}
-	own, _ = ownKey(objects)
-	return own, nil
 }
 
 // markLate writes a new mark on a token that was put back, or that could not get one before a change was reported. It returns when to try
@@ -240,12 +210,15 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 
 	w.outdated = false
 	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), w.current)
-	if err != nil {
+	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) {
 		err = k.noteUnmarked(label, last, err)
 	}
-	if err != nil {
+	if err != nil { // the mark stays due
+		k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
 		return time.Now().Add(scanRetry)
 	}
+
+	w.failures = 0
 	return again
 }
 
