@@ -130,12 +130,13 @@ func lostGrantOf(g access.Grant) LostGrant {
 
 func shortDigest(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
-// replaced returns, by node, the lost token that each token of a slot stands for: that of the node with the same name, or else one that is
-// left. Of those, it prefers one with the same guards, and then the strictest.
-func (a LostAccess) replaced(slot Slot) map[string]LostToken {
+// replacedTokens returns, by node, the lost token that each token of a slot stands for: that of the node with the same name, or else one that
+// is left. Of those, it prefers one with the same guards, and then the strictest. Nodes choose in the order in which they have joined, so
+// that a token beyond the number of the lost ones is that of the newest node.
+func (s *State) replacedTokens(slot Slot) map[string]LostToken {
 	pairs := map[string]LostToken{}
 	var left []LostToken
-	for _, t := range a.Tokens {
+	for _, t := range s.lostSlot(slot.Label).Access.Tokens {
 		if _, seated := slot.Seats[t.Node]; seated && pairs[t.Node].Node == "" {
 			pairs[t.Node] = t
 		} else {
@@ -144,8 +145,10 @@ func (a LostAccess) replaced(slot Slot) map[string]LostToken {
 	}
 
 	slices.SortStableFunc(left, func(a, b LostToken) int { return cmp.Or(b.strictness()-a.strictness(), b.Level-a.Level) })
+	nodes := sorted(slot.Seats)
+	slices.SortStableFunc(nodes, func(a, b string) int { return s.Nodes[a].Joined.Compare(s.Nodes[b].Joined) })
 	for _, exactly := range []bool{true, false} {
-		for _, node := range sorted(slot.Seats) {
+		for _, node := range nodes {
 			seat := slot.Seats[node]
 			at := slices.IndexFunc(left, func(t LostToken) bool { return !exactly || (t.Mode == seat.Mode && t.Level == seat.Level) })
 			if at >= 0 && pairs[node].Node == "" {
@@ -166,7 +169,7 @@ func (s *State) Widenings(label string) []access.Change {
 		return nil
 	}
 
-	pairs := lost.Access.replaced(slot)
+	pairs := s.replacedTokens(slot)
 	ofTokens := widerTokens(slot, pairs)
 	changes := slices.Concat(s.widerGrants(slot, lost.Access), ofTokens, s.widerKeys(slot, ofTokens))
 	for i := range changes {
@@ -272,7 +275,7 @@ func (s *State) Reopened(label string) []string {
 	}
 
 	slot := s.Slots[label]
-	pairs := lost.Access.replaced(slot)
+	pairs := s.replacedTokens(slot)
 	anyOpen := slices.ContainsFunc(lost.Access.Tokens, func(t LostToken) bool { return !t.Closed })
 	return slices.DeleteFunc(sorted(slot.Seats), func(node string) bool {
 		was, paired := pairs[node]

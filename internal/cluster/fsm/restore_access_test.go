@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
+	"time"
 )
 
 // widenings names the ways and holders in the widenings of the slot rootca.
@@ -45,6 +47,26 @@ func TestWideningsAfterRestore(t *testing.T) {
 	s = play(t, s, step{"node9", anna, &PutAccount{Name: "carl", Roles: []RoleGrant{{Role: SecurityOfficer}}}})
 	if got := widenings(s); !slices.Equal(got, []string{"officer carl"}) {
 		t.Errorf("with another role after the dismissal: %q", got)
+	}
+}
+
+// The lost cluster had one token. The second one is that of the node that has joined later, whatever the names are.
+func TestWideningNamesTheNewestNode(t *testing.T) {
+	s := restoreOn(t, manualSlot(t), "node9", "anna")
+	s = play(t, s, enables(s, "carl"), step{"node9", anna, &PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
+
+	newest := testNode("node4")
+	newest.Joined = s.Nodes["node9"].Joined.Add(time.Hour)
+	s.Nodes = with(s.Nodes, "node4", newest)
+	slot := s.Slots["rootca"]
+	seat := enteredSeat("400")
+	seat.Node = "node4"
+	slot.Seats = with(slot.Seats, "node4", seat)
+	s.Slots = with(s.Slots, "rootca", slot)
+
+	got := strings.Join(widenings(s), ", ")
+	if !strings.Contains(got, "node4") || strings.Contains(got, "node9") {
+		t.Errorf("got %q", got)
 	}
 }
 

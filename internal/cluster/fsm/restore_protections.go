@@ -86,7 +86,7 @@ func (s *State) WeakensKey(label, node, fp string) bool {
 		return true
 	}
 
-	was, paired := lost.Access.replaced(s.Slots[label])[node]
+	was, paired := s.replacedTokens(s.Slots[label])[node]
 	return paired && k.strictness() > was.strictness()
 }
 
