@@ -150,7 +150,7 @@ func (w *world) mend() error {
 		}
 	}
 
-	if err := w.backUp(w.members...); err != nil {
+	if err := cmp.Or(w.acceptChangesSinceRestore(), w.backUp(w.members...)); err != nil {
 		return err
 	}
 

@@ -308,6 +308,9 @@ func (v *view) settings(disabled bool) string {
 // backupAlerts are the alerts that are justified after any change, until the next backup.
 var backupAlerts = []string{"keys_not_backed_up", "key_backups_outdated", "state_not_backed_up", "codes_not_backed_up", "restore_unfinished"}
 
+// alertDetails says where the API explains the alerts whose cause may be many steps back.
+var alertDetails = map[string]string{"security_alerts": "/audit?alerts=true", "restore_unfinished": "/backups/checklist"}
+
 // checkAlerts: a cluster with nothing wrong has no alert.
 func (w *world) checkAlerts(v *view) error {
 	if _, wrong := w.remedy(v); wrong {
@@ -342,10 +345,10 @@ func (w *world) noAlertsBut(v *view, excused ...string) error {
 	for node, s := range v.statuses {
 		for _, p := range s.alerts() {
 			if !slices.Contains(excused, p.Kind) && p.Kind != "swap" { // that is a property of this machine
-				if p.Kind == "security_alerts" { // its cause may be many steps back
-					var entries json.RawMessage
-					_ = w.member(node).get("/audit?alerts=true", &entries) // only for the report
-					p.Remedy = string(entries)
+				if path, has := alertDetails[p.Kind]; has {
+					var details json.RawMessage
+					_ = w.member(node).get(path, &details) // only for the report
+					p.Remedy = string(details)
 				}
 				if err := w.broken(falseAlert(p.Kind), "%s says: %s %s", node, p.Text, p.Remedy); err != nil {
 					return err

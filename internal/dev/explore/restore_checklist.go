@@ -87,3 +87,22 @@ func (w *world) finishRestore(m *machine) error {
 	}
 	return w.confirmRecoveryCode(m)
 }
+
+// acceptChangesSinceRestore dismisses the items that later steps have opened. While a restore is unfinished, its checklist rightly lists each
+// slot that a person has activated again, and each new way to the keys.
+func (w *world) acceptChangesSinceRestore() error {
+	if !w.last.reports("restore_unfinished") {
+		return nil
+	}
+
+	for _, item := range []string{"access", "closed"} {
+		tasks, err := w.first().tasks(item)
+		if err == nil && len(tasks) > 0 {
+			_, err = w.change(w.first(), "", "", "backup", "checklist", "dismiss", item, "--reason", "it was changed on purpose")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
