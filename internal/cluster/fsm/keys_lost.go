@@ -33,7 +33,8 @@ func (s *State) trackLosses(c *ReportKeys, before Inventory, held *Inventory, m 
 		return
 	}
 
-	s.welcomeKeys(c, held, m)
+	s.welcomeKeys(c.Slot, m.Node, c.Put, held, m)
+	s.welcomeLinked(c, m)
 	if len(c.Remove) == 0 {
 		return
 	}
@@ -74,10 +75,25 @@ func (s *State) removedOn(slot string, nodes []string, key Held) bool {
 	})
 }
 
-// welcomeKeys forgets the lost keys that a report lists again, and logs the end of each loss whose last key is among them.
-func (s *State) welcomeKeys(c *ReportKeys, held *Inventory, m Meta) {
+// welcomeLinked is welcomeKeys for the nodes that change with the reporting one. One of them may have logged the loss of a key that it has
+// never missed itself, and so will not report again.
+func (s *State) welcomeLinked(c *ReportKeys, m Meta) {
+	for _, node := range s.Slots[c.Slot].changesWith(m.Node) {
+		inv := s.Keys[c.Slot][node]
+		if len(inv.Lost) == 0 {
+			continue
+		}
+
+		listed := slices.DeleteFunc(slices.Clone(c.Put), func(h Held) bool { return !inv.List().Has(h.Fingerprint) })
+		s.welcomeKeys(c.Slot, node, listed, &inv, m)
+		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+	}
+}
+
+// welcomeKeys forgets the lost keys that the token of a node has again, and logs the end of each loss whose last key is among them.
+func (s *State) welcomeKeys(slot, node string, keys []Held, held *Inventory, m Meta) {
 	back := map[string]bool{}
-	for _, h := range c.Put {
+	for _, h := range keys {
 		if _, logged := held.Lost[h.Fingerprint]; logged || held.Unlogged[h.Fingerprint] {
 			back[h.Fingerprint] = true
 		}
@@ -88,8 +104,8 @@ func (s *State) welcomeKeys(c *ReportKeys, held *Inventory, m Meta) {
 
 	held.Unlogged = orNil(withoutAll(held.Unlogged, back))
 	for _, seq := range held.forgetLost(back) {
-		s.record(m, Entry{Act: actKeysBack, Object: "slot/" + c.Slot, Result: Done,
-			Detail: fmt.Sprintf("the token of node/%s has the keys of entry %d again, except any that were destroyed or confirmed as lost", m.Node, seq)})
+		s.record(m, Entry{Act: actKeysBack, Object: "slot/" + slot, Result: Done,
+			Detail: fmt.Sprintf("the token of node/%s has the keys of entry %d again, except any that were destroyed or confirmed as lost", node, seq)})
 	}
 }
 
@@ -164,18 +180,28 @@ func (s *State) logLosses(slot string, m Meta) {
 		return
 	}
 
-	s.record(m, s.lossEntry(slot, m.Node, keys))
-
 	inv := s.Keys[slot][m.Node]
 	lost := map[string]uint64{}
-	if len(inv.Lost)+len(keys) <= maxKeys { // otherwise the end of earlier losses is not logged
+	if len(inv.Lost)+len(keys) <= maxKeys {
 		maps.Copy(lost, inv.Lost)
+	} else {
+		s.giveUpTracking(slot, inv, m)
 	}
+
+	s.record(m, s.lossEntry(slot, m.Node, keys))
 	for _, g := range keys {
 		lost[g.Key.Fingerprint] = LastAuditSeq(s)
 	}
 	inv.Lost = lost
 	s.Keys = with(s.Keys, slot, with(s.Keys[slot], m.Node, inv))
+}
+
+// giveUpTracking logs the end of all earlier losses of the reporting node's token, whose keys must make room for those of a new one.
+func (s *State) giveUpTracking(slot string, inv Inventory, m Meta) {
+	for _, seq := range slices.Compact(slices.Sorted(maps.Values(inv.Lost))) {
+		s.record(m, Entry{Act: actKeysGivenUp, Object: "slot/" + slot, Result: Done,
+			Detail: fmt.Sprintf("the keys of entry %d are no longer awaited, because the token of node/%s lacks more than %d keys", seq, m.Node, maxKeys)})
+	}
 }
 
 // endMassLoss notes that the token of a node has stopped losing keys.

@@ -228,6 +228,34 @@ func TestLossOnLinkedTokensIsOneEntry(t *testing.T) {
 	}
 }
 
+// The key is back before the node that has logged its loss has looked at the token.
+func TestLossOnLinkedTokensEnds(t *testing.T) {
+	s := play(t, twoTokens(t), step{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByDevice}}},
+		node2Loses("key-1"), step{"node1", daemon1, &ReportKeys{Slot: "payments", LogLosses: true}}, node2Gains(testHeld("key-1")))
+	if list := hsmEntries(s); len(list) != 2 || list[1].Act != actKeysBack || s.Keys["payments"]["node1"].Lost != nil {
+		t.Errorf("the entries are %+v", list)
+	}
+}
+
+func TestLossEndsWhenTooManyKeysAreAwaited(t *testing.T) {
+	s := twoTokens(t)
+	inv := s.Keys["payments"]["node2"]
+	inv.Lost = map[string]uint64{}
+	for i := range maxKeys {
+		inv.Lost[fmt.Sprint("earlier-", i)] = 3
+	}
+	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node2", inv))
+
+	s = play(t, s, node2Loses("key-1"), node2IsQuiet)
+	list := hsmEntries(s)
+	if len(list) != 2 || list[0].Act != actKeysGivenUp || !strings.Contains(list[0].Detail, "entry 3 ") {
+		t.Fatalf("the entries are %+v", list)
+	}
+	if lost := s.Keys["payments"]["node2"].Lost; len(lost) != 1 || lost["key-1"] != list[1].Seq {
+		t.Errorf("%d keys are awaited, and key-1 for entry %d", len(lost), lost["key-1"])
+	}
+}
+
 func TestFollowedDeletionsHaveOneAlert(t *testing.T) {
 	s := play(t, zones(t, "k1", "k2", "k3", "k4", "k5", "k6", "k7"), deletes("node1", "k1", "k2", "k3", "k4"), deletes("node1", "k5"),
 		step{"node1", daemon1, &ReportKeys{Slot: "zones", LogLosses: true}})
