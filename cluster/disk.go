@@ -102,6 +102,8 @@ func (s snapshotSink) Close() error {
 	if err != nil {
 		return errors.Join(err, s.Cancel())
 	}
+
+	s.c.disk.snapshotEnded(nil) // also for one from the leader, or of a forced recovery
 	return nil
 }
 

@@ -25,6 +25,7 @@ type diskWatch struct {
 	mu      sync.Mutex
 	running map[string]time.Time // when each running write began, by the place that Config.Write names
 	failed  error                // of the last write to the log
+	unsaved error                // of the last snapshot; see snapshot_watch.go
 
 	probing sync.Mutex // held while mayLead tests the disk
 }

@@ -47,7 +47,8 @@ func (f *machine) ApplyBatch(batch []*raft.Log) []any {
 
 // Snapshot captures a pointer: a State does not change.
 func (f *machine) Snapshot() (raft.FSMSnapshot, error) {
-	return snapshot{(*Cluster)(f).State()}, nil
+	c := (*Cluster)(f)
+	return watchedSnapshot{snapshot{c.State()}, c}, nil
 }
 
 // Restore replaces the State with that of a snapshot from the leader.

@@ -148,6 +148,9 @@ func (p *Peers) own() acts.Health {
 	if err := p.m.replica.DiskError(); err != nil {
 		h.DiskError = acts.Line(err.Error())
 	}
+	if err := p.m.replica.SnapshotError(); err != nil {
+		h.SnapshotError = acts.Line(err.Error())
+	}
 	for name, mod := range p.m.node.ModuleHealth() {
 		if !mod.Up {
 			h.Modules = append(h.Modules, name)

@@ -77,6 +77,8 @@ type Health struct {
 	Clones    []Clone `json:"clones,omitempty"`     // that call it
 	DiskError string  `json:"disk_error,omitempty"` // why it cannot write its log
 
+	SnapshotError string `json:"snapshot_error,omitempty" isolation:"message"` // why its last snapshot was not saved
+
 	Needs []ShareNeed `json:"needs,omitempty"` // what it waits for from custodians
 
 	Undelivered int `json:"undelivered,omitempty"` // records and counts of uses that wait on it for the audit log

@@ -425,6 +425,10 @@ var explanations = map[*Kind]string{
 	keysUnlisted: "Keyferry handles only a [limited number of keys in a slot](../limits.md#how-large-a-cluster-can-be). " +
 		"The keys beyond that limit are not shown, and are not copied to other nodes. " +
 		"Delete keys that are no longer needed, or create new keys in another slot.",
+	snapshotFails: "From time to time, each node saves the data that all nodes share as a *snapshot*, and then deletes its record of the earlier " +
+		"changes. Until that works again, the node keeps all changes, so it needs more and more disk space. The alert names the cause. " +
+		"If the data is [too large for a snapshot](exact-limits.md#hard-limits), remove slots or nodes that are no longer used. " +
+		"Otherwise, check the disk that holds the node's data directory (`data_dir`). The alert ends when a later attempt succeeds.",
 	stateNotBackedUp: "If you restored the cluster now, these changes would be lost. " +
 		"The nodes [create a backup automatically](backup-details.md#when-backups-are-created) after such a change. " +
 		"If the alert stays, check that the nodes are running, and read their logs. If the alert says that the carried backup lacks a change, no " +

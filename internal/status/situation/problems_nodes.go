@@ -103,6 +103,10 @@ var (
 		plural: "{nodes} cannot write to their disks.",
 		remedy: "It gets no updates and does not lead the cluster. Check the disk with its data_dir, and whether its file system is frozen or read-only. " +
 			"The node continues automatically when the disk works again."})
+	snapshotFails = define(Kind{Code: "snapshot_fails", severity: Warn, link: showNodes, visible: nodeOnline, causes: onSameNode(diskFull, diskFails),
+		Says:   "Node {node} cannot save a snapshot of the cluster's data.",
+		plural: "{nodes} cannot save a snapshot of the cluster's data.",
+		remedy: "No data is lost, but the node needs more and more disk space, and takes longer to start. It tries again every few minutes."})
 	clockDiffers = define(Kind{Code: "clock_differs", severity: Warn, Plain: true, link: showNodes, visible: clockComparable,
 		Says:   "The clock of {node} differs from that of another node, or, on an offline machine, is earlier than an entry of the audit log.",
 		plural: "The clocks of {nodes} differ from that of this node.",
@@ -136,6 +140,10 @@ func (v *Situation) nodeProblems() (list []Problem) {
 			list = append(list, diskFull.problem(name, ""))
 		} else if seen.Answers && seen.Health.DiskError != "" {
 			list = append(list, diskFails.problem(name, "").withText("Node %s cannot write to its disk: %s", name, words.Stopped(seen.Health.DiskError)))
+		}
+		if seen.Answers && seen.Health.SnapshotError != "" {
+			list = append(list, snapshotFails.problem(name, "").
+				withText("Node %s cannot save a snapshot of the cluster's data: %s", name, words.Stopped(seen.Health.SnapshotError)))
 		}
 		if seen.Answers && seen.Clock.Past(v.ClockLimit) {
 			list = append(list, clockDiffers.problem(name, "").withText("%s", words.Sentence(seen.Clock.Of(name, v.Node))))

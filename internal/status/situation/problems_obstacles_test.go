@@ -69,6 +69,15 @@ func TestNodeThatCannotWrite(t *testing.T) {
 	}
 }
 
+func TestNodeThatSavesNoSnapshot(t *testing.T) {
+	v := &Situation{Node: "node1", State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}},
+		Seen: map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true, Health: acts.Health{SnapshotError: "it is too large"}}}}
+	list := v.nodeProblems()
+	if len(list) != 1 || list[0].Text != "Node node2 cannot save a snapshot of the cluster's data: it is too large." {
+		t.Errorf("the problems are %+v", list)
+	}
+}
+
 func TestNoSideOfDivergenceIsHealthy(t *testing.T) {
 	connected := fsm.Node{Status: fsm.Connected}
 	checked := acts.Seen{Answers: true, Health: acts.Health{Findings: &acts.Findings{}}}
