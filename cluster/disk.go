@@ -85,6 +85,7 @@ type snapshotStore struct {
 func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, to raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := s.FileSnapshotStore.Create(version, index, term, members, membersIndex, to)
 	if err != nil {
+		s.c.disk.snapshotEnded(err)
 		return nil, errors.Join(err, s.c.removeHalves(fmt.Sprintf("%d-%d-*", term, index)))
 	}
 	return snapshotSink{sink, s.c}, nil

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -8,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
@@ -76,5 +79,25 @@ func TestHalfSnapshots(t *testing.T) {
 	defer c.Close()
 	if _, err := os.Stat(half); !os.IsNotExist(err) {
 		t.Errorf("it is there still: %v", err)
+	}
+}
+
+func TestSnapshotThatCannotBegin(t *testing.T) {
+	dir := t.TempDir()
+	c, err := Open(Config{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+
+	snapshots := filepath.Join(dir, "snapshots")
+	err = errors.Join(os.Remove(snapshots), os.WriteFile(snapshots, nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = c.snaps.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, nil)
+	if err == nil || c.SnapshotError() == nil {
+		t.Errorf("with a file in place of the directory: %v, and the node reports %v", err, c.SnapshotError())
 	}
 }
