@@ -208,6 +208,10 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return last.next
 	}
 
+	if err := k.marks.setDue(label, last, true); err != nil { // a failed attempt forgets the mark that the old copy lacks
+		return time.Now().Add(scanRetry)
+	}
+
 	w.outdated = false
 	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), w.current)
 	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) {
