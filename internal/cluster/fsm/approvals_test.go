@@ -75,7 +75,8 @@ func TestApprovalOfACommand(t *testing.T) {
 	if a := s.Approvals["a"]; a.State != ApprovalUsed || a.Ended.IsZero() || a.Result == "" {
 		t.Errorf("approval %+v", a)
 	}
-	if e := s.Audit[len(s.Audit)-1]; e.Act != "node.remove" || e.Actor != anna || e.Node != "node1" || e.Result != Done || !strings.Contains(e.Detail, "approved as a") {
+	// The last entry ends a loss of keys from the token of the node.
+	if e := s.Audit[len(s.Audit)-2]; e.Act != "node.remove" || e.Actor != anna || e.Node != "node1" || e.Result != Done || !strings.Contains(e.Detail, "approved as a") {
 		t.Errorf("entry %+v", e)
 	}
 	_, err = try(t, s, vote("ida"))

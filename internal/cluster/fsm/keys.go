@@ -209,7 +209,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			_, ordered := s.Destruction(c.Slot, fp)
 			held.cancelDeletion(fp)
 			if old, was := listed.Lookup(fp); was && !removed[fp] && !ordered && c.loses(old) {
-				confirmed := held.takeRemoval(fp, m.Time)
+				confirmed := s.takeRemoval(&held, fp, m.Time)
 				byPerson := confirmed || held.Removing[fp] != ""
 				held.miss(Gone{Key: old, At: m.Time, Confirmed: confirmed, Wiped: !byPerson && slices.Contains(c.Wiped, fp)})
 			}

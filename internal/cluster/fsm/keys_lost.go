@@ -33,8 +33,9 @@ func (s *State) trackLosses(c *ReportKeys, before Inventory, held *Inventory, m 
 		return
 	}
 
-	s.welcomeKeys(c.Slot, m.Node, c.Put, held, m)
-	s.welcomeLinked(c, m)
+	arrived := slices.DeleteFunc(slices.Clone(c.Put), func(h Held) bool { return before.List().Has(h.Fingerprint) })
+	s.welcomeKeys(c.Slot, m.Node, arrived, held, m)
+	s.welcomeLinked(c.Slot, arrived, m)
 	if len(c.Remove) == 0 {
 		return
 	}
@@ -77,16 +78,16 @@ func (s *State) removedOn(slot string, nodes []string, key Held) bool {
 
 // welcomeLinked is welcomeKeys for the nodes that change with the reporting one. One of them may have logged the loss of a key that it has
 // never missed itself, and so will not report again.
-func (s *State) welcomeLinked(c *ReportKeys, m Meta) {
-	for _, node := range s.Slots[c.Slot].changesWith(m.Node) {
-		inv := s.Keys[c.Slot][node]
+func (s *State) welcomeLinked(slot string, arrived []Held, m Meta) {
+	for _, node := range s.Slots[slot].changesWith(m.Node) {
+		inv := s.Keys[slot][node]
 		if len(inv.Lost) == 0 {
 			continue
 		}
 
-		listed := slices.DeleteFunc(slices.Clone(c.Put), func(h Held) bool { return !inv.List().Has(h.Fingerprint) })
-		s.welcomeKeys(c.Slot, node, listed, &inv, m)
-		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+		listed := slices.DeleteFunc(slices.Clone(arrived), func(h Held) bool { return !inv.List().Has(h.Fingerprint) })
+		s.welcomeKeys(slot, node, listed, &inv, m)
+		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
 }
 
@@ -185,7 +186,7 @@ func (s *State) logLosses(slot string, m Meta) {
 	if len(inv.Lost)+len(keys) <= maxKeys {
 		maps.Copy(lost, inv.Lost)
 	} else {
-		s.giveUpTracking(slot, inv, m)
+		s.stopAwaiting(slot, inv.lossEntries(), fmt.Sprintf("the token of node/%s has lost more than %d keys", m.Node, maxKeys), m)
 	}
 
 	s.record(m, s.lossEntry(slot, m.Node, keys))
@@ -196,11 +197,14 @@ func (s *State) logLosses(slot string, m Meta) {
 	s.Keys = with(s.Keys, slot, with(s.Keys[slot], m.Node, inv))
 }
 
-// giveUpTracking logs the end of all earlier losses of the reporting node's token, whose keys must make room for those of a new one.
-func (s *State) giveUpTracking(slot string, inv Inventory, m Meta) {
-	for _, seq := range slices.Compact(slices.Sorted(maps.Values(inv.Lost))) {
+// lossEntries returns the audit entries of the losses that have not ended, in order.
+func (i Inventory) lossEntries() []uint64 { return slices.Compact(slices.Sorted(maps.Values(i.Lost))) }
+
+// stopAwaiting logs the end of losses whose keys are no longer tracked.
+func (s *State) stopAwaiting(slot string, entries []uint64, reason string, m Meta) {
+	for _, seq := range entries {
 		s.record(m, Entry{Act: actKeysGivenUp, Object: "slot/" + slot, Result: Done,
-			Detail: fmt.Sprintf("the keys of entry %d are no longer awaited, because the token of node/%s lacks more than %d keys", seq, m.Node, maxKeys)})
+			Detail: fmt.Sprintf("the keys of entry %d are no longer awaited, because %s", seq, reason)})
 	}
 }
 
@@ -212,17 +216,22 @@ func (s *State) endMassLoss(slot, node string) {
 	}
 }
 
-// logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots.
+// logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots, and the end of all their losses.
 func (s *State) logLastLosses(before *State, m Meta) {
 	for _, slot := range sorted(before.Keys) {
 		for _, node := range sorted(before.Keys[slot]) {
 			inv := before.Keys[slot][node]
-			if len(inv.Unlogged) == 0 || len(s.Keys[slot][node].Unlogged) > 0 {
+			after := s.Keys[slot][node]
+			if len(inv.Unlogged)+len(inv.Lost) == 0 || len(after.Unlogged)+len(after.Lost) > 0 {
 				continue
 			}
+
+			open := inv.lossEntries()
 			if keys := before.provedLosses(slot, node, m.Time); len(keys) > 0 {
 				s.record(m, before.lossEntry(slot, node, keys))
+				open = append(open, LastAuditSeq(s))
 			}
+			s.stopAwaiting(slot, open, "that token of node/"+node+" has left the slot", m)
 		}
 	}
 }

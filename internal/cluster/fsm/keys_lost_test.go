@@ -100,9 +100,20 @@ func TestEachLossEndsOnce(t *testing.T) {
 }
 
 func TestLossIsLoggedWhenTokenLeaves(t *testing.T) {
-	s := play(t, twoTokens(t), node2Loses("key-1"), step{"node2", daemon2, &LeaveSlot{Slot: "payments", Serial: "200"}})
-	if list := hsmEntries(s); len(list) != 1 || list[0].Act != actKeysGone || list[0].Alert != AlertHSM {
-		t.Errorf("the entries are %+v", list)
+	leaves := step{"node2", daemon2, &LeaveSlot{Slot: "payments", Serial: "200"}}
+	for name, steps := range map[string][]step{
+		"before the loss is logged": {leaves},
+		"afterwards":                {node2IsQuiet, leaves},
+		"with its node":             {node2IsQuiet, {"node1", anna, &RemoveNode{Node: "node2"}}},
+		"for another token":         {node2IsQuiet, {"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("201")}}},
+	} {
+		list := hsmEntries(playLosing(t, play(t, twoTokens(t), node2Loses("key-1")), steps...))
+		if len(list) != 2 || list[0].Act != actKeysGone || list[0].Alert != AlertHSM {
+			t.Fatalf("%s: the entries are %+v", name, list)
+		}
+		if e := list[1]; e.Act != actKeysGivenUp || e.Alert != "" || !strings.Contains(e.Detail, fmt.Sprintf("entry %d ", list[0].Seq)) {
+			t.Errorf("%s: the loss ends with %+v", name, e)
+		}
 	}
 }
 
@@ -231,7 +242,12 @@ func TestLossOnLinkedTokensIsOneEntry(t *testing.T) {
 // The key is back before the node that has logged its loss has looked at the token.
 func TestLossOnLinkedTokensEnds(t *testing.T) {
 	s := play(t, twoTokens(t), step{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByDevice}}},
-		node2Loses("key-1"), step{"node1", daemon1, &ReportKeys{Slot: "payments", LogLosses: true}}, node2Gains(testHeld("key-1")))
+		node2Loses("key-1"), step{"node1", daemon1, &ReportKeys{Slot: "payments", LogLosses: true}}, holdsKey("node1", "key-1"))
+	if list := hsmEntries(s); len(list) != 1 {
+		t.Errorf("after a report of a copy that was never missed, the entries are %+v", list)
+	}
+
+	s = play(t, s, node2Gains(testHeld("key-1")))
 	if list := hsmEntries(s); len(list) != 2 || list[1].Act != actKeysBack || s.Keys["payments"]["node1"].Lost != nil {
 		t.Errorf("the entries are %+v", list)
 	}

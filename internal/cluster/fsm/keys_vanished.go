@@ -272,9 +272,15 @@ func (s *State) accountsFor(before *State, v Vanished) bool {
 	return false
 }
 
-// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost.
+// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost. A lookalike
+// may be the same token, so the decision includes it.
 func (s *State) removalCovers(node string, v Vanished) bool {
-	return s.Protocol() < protocolOwnRemovals || node == v.Node || slices.Contains(s.Slots[v.Slot].changesWith(node), v.Node)
+	if s.Protocol() < protocolOwnRemovals || node == v.Node {
+		return true
+	}
+
+	slot := s.Slots[v.Slot]
+	return slices.Contains(slot.changesWith(node), v.Node) || slices.Contains(slot.Lookalikes()[node], v.Node)
 }
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
@@ -313,13 +319,16 @@ func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
 	}
 }
 
-// takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement.
-func (i *Inventory) takeRemoval(fp string, now time.Time) bool {
+// takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement. It is in time
+// however late the report comes, if the node has not seen the key since its removal began.
+func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
 	until, expected := i.Ending[fp]
 	if expected {
 		i.Ending = orNil(without(i.Ending, fp))
 	}
-	return now.Before(until)
+
+	unsettled := expected && i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
+	return unsettled || now.Before(until)
 }
 
 // recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is

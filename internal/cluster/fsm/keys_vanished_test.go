@@ -82,11 +82,13 @@ func TestLastCopyBesideAnother(t *testing.T) {
 		return byNode(node, &ReportKeys{Slot: "payments", Survived: []string{act}})
 	}
 	linked := []step{{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByDevice}}}}
+	alike := []step{{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}}, holdsKey("node2", "root")}
 
 	for name, c := range map[string]struct {
 		steps []step
 		cause string // empty: it has not vanished
 	}{
+		"the token may be the same":    {slices.Concat(alike, besideOffline, []step{reportsGone("node2")}), ""},
 		"the offline copy stays":       {besideOffline, ""},
 		"the offline copy is deleted":  {slices.Concat(besideOffline, []step{reportsGone("node2")}), VanishedDeleted},
 		"the offline node is removed":  {slices.Concat(besideOffline, []step{{"node1", anna, &RemoveNode{Node: "node2"}}}), VanishedWithNode},
@@ -103,7 +105,15 @@ func TestLastCopyBesideAnother(t *testing.T) {
 		}
 	}
 
-	s := twoCopies(t)
+	s := playLosing(t, twoCopies(t), append(together, reportsGone("node1"))...)
+	late := reportsGone("node2")
+	s, err := Next(s, s.Index+1, &LogEntry{Kind: late.cmd.Kind(), Command: late.cmd,
+		Meta: Meta{Time: clockOf(s).Add(2 * removalLife), Node: "node2", Actor: daemon2}})
+	if err != nil || len(s.Vanished) > 0 || s.listsKey("payments", "root") {
+		t.Errorf("a removal that is reported late: %v, and the vanished keys are %+v", err, s.Vanished)
+	}
+
+	s = twoCopies(t)
 	older := s.Nodes["node2"]
 	older.Protocol = protocolOwnRemovals - 1
 	s.Nodes = with(s.Nodes, "node2", older)

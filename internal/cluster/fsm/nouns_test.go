@@ -176,7 +176,8 @@ func TestRemoveNode(t *testing.T) {
 	if _, ok := s.Acts["act-3"]; ok || len(s.Acts) != 1 {
 		t.Errorf("acts are %v", s.Acts)
 	}
-	if e := s.Audit[len(s.Audit)-2]; e.ActID != "act-3" || e.Result != Failed {
+	// The entries for the removal, and for the end of a loss of keys, follow.
+	if e := s.Audit[len(s.Audit)-3]; e.ActID != "act-3" || e.Result != Failed {
 		t.Errorf("the act on the node ended as %+v", e)
 	}
 	s = playLosing(t, s, step{"node1", anna, &RemoveNode{Node: "node3"}})
