@@ -218,6 +218,7 @@ func (w *world) checkCopies(v *view) error {
 				return w.broken(notSettled, "%s stays extractable on %s", k, m.name)
 			case state == "unknown" && !has:
 				return w.broken(notSettled, "%s is unknown on %s: %s", k, m.name, r.Reasons[m.name])
+			case state == "missing" && w.extractableOnlyWhereClosed(k):
 			case state == "missing" && sync == "automatic", state == "incomplete" && sync != "manual":
 				return w.broken(notCopied, "%s stays %s on %s: %s", k, state, m.name, r.Reasons[m.name])
 			}
@@ -228,6 +229,13 @@ func (w *world) checkCopies(v *view) error {
 		return w.broken(notSettled, "a deletion is neither followed nor postponed")
 	}
 	return nil
+}
+
+// extractableOnlyWhereClosed reports whether a key can still be copied, but only from tokens that are closed. That happens if a token has
+// missed the sealing of the other copies.
+func (w *world) extractableOnlyWhereClosed(k *key) bool {
+	extractable := slices.DeleteFunc(w.holders(k), func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].sealed })
+	return len(extractable) > 0 && !slices.ContainsFunc(extractable, func(m *machine) bool { return m.open(k.slot) })
 }
 
 // sealDue reports whether a key has all that its slot waits for to make it non-extractable.
