@@ -188,9 +188,10 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 		return same.OnlyOn(node)
 	}
 
+	key := held[node].List().Get(fingerprint)
 	for i, other := range alike {
 		switch {
-		case !same.Shares(held, node, held[node].List().Get(fingerprint), other):
+		case !same.Shares(held, node, key, other):
 			alike[i] = "the key on " + other + " matches by name only and may be a different key"
 		case held[other].Removing[fingerprint] != "":
 			alike[i] = "the key is being removed from " + other
@@ -201,7 +202,7 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 		}
 	}
 
-	return coverage.ListOf(alike) + ". This one counts as the last copy"
+	return fmt.Sprintf("%s. So the copy of %q on %s counts as the last one", coverage.ListOf(alike), cmp.Or(key.Label, key.ID), node)
 }
 
 // changeOne applies f to one key on this node's token, as an act.
