@@ -2,6 +2,7 @@ package restoreflow
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -222,7 +223,7 @@ func (r *round) after(step Step, a attempt) Step {
 			step.Need = Approval
 			step.Approval = a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
-			a.problem = request.Stalled
+			a.problem = cmp.Or(request.Stalled, r.missingApprovers(a.approval))
 			if r.actor.Kind == fsm.ByConsole {
 				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
 			}

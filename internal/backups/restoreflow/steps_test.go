@@ -2,6 +2,7 @@ package restoreflow
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -188,6 +189,26 @@ func TestTokenIsDoneWhenItHasTheKeysOfOtherNodes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			checkStep(t, newMember(t, c.state).round().lastStep(c.state.Slots[slot]), c.want, c.need, c.says)
 		})
+	}
+}
+
+func TestRequestWhoseApproversAreDisabled(t *testing.T) {
+	t.Parallel()
+	officer := []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}
+	for needs, want := range map[int]string{1: "", 2: "the restore has disabled ben and dan:"} {
+		s := restored(lostCluster(rootKey))
+		s.Policies = map[string]fsm.Policy{"backup.restore": {Act: "backup.restore", Needs: needs, Role: fsm.SecurityOfficer}}
+		s.Accounts["ben"] = fsm.Account{Name: "ben", Disabled: true, Roles: officer}
+		s.Accounts["dan"] = fsm.Account{Name: "dan", Disabled: true, Roles: officer}
+		s.Accounts["eve"] = fsm.Account{Name: "eve", Disabled: true, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}
+		s.Backup.After.Time = longAgo
+		s.Backup.After.Closed = []string{"ben", "dan", "eve"}
+		s.Approvals = map[string]fsm.Approval{"keys": {ID: "keys", Kind: new(fsm.BeginAct).Kind(), Act: "backup.restore", Asker: cleo}}
+
+		got := newMember(t, s).round().missingApprovers("keys")
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("with a policy that needs %d: %q", needs, got)
+		}
 	}
 }
 

@@ -206,6 +206,26 @@ func (s *State) RootCanEnable(node, name string) bool {
 	return !blocked
 }
 
+// DisabledApprovers returns the accounts that a restore has disabled, and that could give a request the approvals for which too few people
+// can log in.
+func (s *State) DisabledApprovers(a Approval) (names []string) {
+	for _, p := range s.rules(a) {
+		able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.eligibleUnder(s.Accounts[name], a, p) })
+		if len(able) >= a.needs(p) {
+			continue
+		}
+
+		for _, name := range s.StillClosed() {
+			account := s.Accounts[name]
+			account.Disabled = false
+			if s.eligibleUnder(account, a, p) {
+				names = append(names, name)
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
 // rootAsker has every right, but needs one more approval than an account.
 var rootAsker = Actor{Kind: ByConsole, Name: "root"}
 
