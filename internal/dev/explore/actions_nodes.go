@@ -38,9 +38,18 @@ func nodeActions() []action {
 	}
 }
 
-// forcible reports whether a member with a token could be forced to continue without the others.
+// forcible reports whether a member with a token could be forced to continue without the others. Under a policy on removing nodes,
+// people would have to agree in its console first, which the explorer does not do.
 func forcible(w *world, t target) bool {
-	return t.m != nil && len(w.members) > 1 && len(t.m.seats) > 0
+	if t.m == nil || len(w.members) == 1 || len(t.m.seats) == 0 {
+		return false
+	}
+
+	known := w.record
+	if !t.m.running() {
+		known = t.m.missed
+	}
+	return !known.policies[policy{Act: "node.remove"}]
 }
 
 // lags reports whether a stopped node has missed a change of accounts, policies, clients, slots, the recovery code or the card.

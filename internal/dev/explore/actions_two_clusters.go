@@ -9,11 +9,11 @@ var unconfirmedRepair = kind{"a node gives up its cluster without a confirmation
 
 // maySplit reports whether three nodes run, and the tokens of each can come back to a cluster that has continued without them. A shared
 // token cannot, because the shares of its custodians are given up with the second cluster.
-func maySplit(w *world, _ target) bool {
+func maySplit(w *world, t target) bool {
 	staysOut := func(m *machine) bool {
 		return len(m.seats) < len(slotNames) || slices.ContainsFunc(slotNames, m.shared) || slices.ContainsFunc(slotNames, m.failed)
 	}
-	return w.program.givesWay && len(w.running()) == 3 && !slices.ContainsFunc(w.members, staysOut) &&
+	return w.program.givesWay && len(w.running()) == 3 && forcible(w, t) && !slices.ContainsFunc(w.members, staysOut) &&
 		w.find(func(k *key) bool { return w.twin(k) != nil }) == nil
 }
 

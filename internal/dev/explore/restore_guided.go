@@ -134,7 +134,7 @@ func (w *world) restoreSlots(d *disaster) (steps []restoreStep, err error) {
 		for _, s := range steps {
 			switch named := filepath.Join(w.nas, backupName.FindString(strings.Join(s.Problems, " "))); {
 			case s.Approval != "":
-				_, err = w.approve(m, s.Approval)
+				err = w.approveStep(m, s)
 			case s.Need == "code": // after a crash, a token can need it twice, and the command gives it once
 			case s.Action == "share":
 				err = w.contribute(s.Slot, "shared", m)
@@ -156,6 +156,48 @@ func (w *world) restoreSlots(d *disaster) (steps []restoreStep, err error) {
 	}
 
 	return steps, nil
+}
+
+// approveStep approves the request of a step. If that needs the team of a slot, which the restore has disabled, the step must say so.
+func (w *world) approveStep(m *machine, s restoreStep) error {
+	var r request
+	if err := m.get("/approvals/"+s.Approval, &r); err != nil {
+		return err
+	}
+
+	for _, name := range team {
+		if !w.people[name].disabled || !r.awaits(name) {
+			continue
+		}
+		if len(s.Problems) == 0 {
+			return w.broken(restoreFails, "it does not say that its approvers are disabled: %+v", s)
+		}
+
+		w.note("    %s", strings.Join(s.Problems, " "))
+		if err := w.enableMeanwhile(m, name); err != nil {
+			return err
+		}
+	}
+
+	_, err := w.approve(m, s.Approval)
+	return err
+}
+
+// enableMeanwhile enables an account, and leaves the requests of the restore waiting.
+func (w *world) enableMeanwhile(m *machine, name string) error {
+	waiting, err := w.newRequests(m)
+	if err != nil {
+		return err
+	}
+
+	before := len(w.abandoned)
+	for _, r := range waiting {
+		w.abandoned = append(w.abandoned, r.ID)
+	}
+
+	err = w.enable(m, name)
+	w.abandoned = slices.Delete(w.abandoned, before, before+len(waiting))
+	return err
 }
 
 // restoreSteps runs the command, which may stop for people.
