@@ -54,12 +54,9 @@ func (a LostAccess) validate() error {
 		}))
 }
 
-// LostAccessOf returns the access to a slot, as a restore of s would record it. An unfinished restore passes on what it has recorded.
+// LostAccessOf returns the access to a slot, as a restore of s would record it. An unfinished restore passes on what it has recorded,
+// and that the slot has been closed since.
 func LostAccessOf(s *State, label string) (a LostAccess) {
-	if earlier := s.lostSlot(label).Access; s.Unfinished() && len(earlier.Tokens) > 0 {
-		return earlier
-	}
-
 	slot := s.Slots[label]
 	deactivated := false
 	active := false
@@ -68,15 +65,26 @@ func LostAccessOf(s *State, label string) (a LostAccess) {
 		active = active || (seat.State == Active && !seat.Waits)
 	}
 
+	// On an offline machine, a guarded token was active only for this backup.
+	inCeremony := func(v Vacancy) bool { return s.Settings.Offline && v.Guarded() }
+	closedEverywhere := deactivated && !active
+
+	if earlier := s.lostSlot(label).Access; s.Unfinished() && len(earlier.Tokens) > 0 {
+		earlier.Tokens = slices.Clone(earlier.Tokens)
+		for i, t := range earlier.Tokens {
+			earlier.Tokens[i].Closed = t.Closed || closedEverywhere || inCeremony(Vacancy{Mode: t.Mode, Kept: t.Kept})
+		}
+		return earlier
+	}
+
 	for _, node := range sorted(slot.Seats) {
 		if seat := slot.Seats[node]; !seat.Waits {
-			inCeremony := s.Settings.Offline && seat.vacancy().Guarded() // it was active only for this backup
 			a.Tokens = append(a.Tokens, LostToken{Node: node, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Level: seat.Level,
-				Closed: inCeremony || (deactivated && seat.State != Active)})
+				Closed: inCeremony(seat.vacancy()) || (deactivated && seat.State != Active)})
 		}
 	}
 	for _, v := range slot.Vacant {
-		a.Tokens = append(a.Tokens, LostToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept, Level: v.Level, Closed: deactivated && !active})
+		a.Tokens = append(a.Tokens, LostToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept, Level: v.Level, Closed: closedEverywhere || inCeremony(v)})
 	}
 
 	for _, g := range s.lastingGrants(slot) {
