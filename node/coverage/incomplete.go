@@ -105,6 +105,9 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		if d.Kind == reconcile.Disputed {
 			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
 		}
+		if d.Kind == reconcile.Disputed && d.Part == reconcile.PartPublic && !f.names && mine.Certificates > 0 {
+			f.remedy += ". If only the subject differs, import the key's certificate again on each node"
+		}
 	}
 
 	if mayBeAside(mine) {
