@@ -30,10 +30,11 @@ type token map[string]held
 type held struct {
 	entry
 	public  []byte
-	ca      bool // it has a CA certificate
-	objects int  // certificates with its ID, also those of issuers
-	taken   bool // a program with only the slot's code can extract it; see session.takes
-	sealed  bool // it is not extractable
+	subject string // of the public key object
+	ca      bool   // it has a CA certificate
+	objects int    // certificates with its ID, also those of issuers
+	taken   bool   // a program with only the slot's code can extract it; see session.takes
+	sealed  bool   // it is not extractable
 }
 
 func (t token) has(k *key) bool {
@@ -63,7 +64,7 @@ func tokenOf(keys []foundKey) token {
 		if verifies(k.Public, k.Signature) {
 			name = digest(k.Public)
 		}
-		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, ca, len(k.Certificates), k.Taken, k.Sealed}
+		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, string(k.Subject), ca, len(k.Certificates), k.Taken, k.Sealed}
 	}
 
 	return t

@@ -65,6 +65,7 @@ type foundKey struct {
 	Label        string
 	ID           []byte
 	Public       []byte // in PKIX form
+	Subject      []byte // of the public key object
 	Signature    []byte // of challenge; empty if the key does not sign
 	Certificates [][]byte
 	Taken        bool // a key of this program wraps it
@@ -339,6 +340,12 @@ func (s session) complete(k *foundKey) error {
 		}
 	}
 
+	subjects, err := s.values(pkcs11.CKO_PUBLIC_KEY, k.ID, pkcs11.CKA_SUBJECT)
+	if err != nil {
+		return err
+	}
+
+	k.Subject = slices.Concat(subjects...)
 	k.Certificates, err = s.values(pkcs11.CKO_CERTIFICATE, k.ID, pkcs11.CKA_VALUE)
 	return err
 }

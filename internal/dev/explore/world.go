@@ -303,11 +303,15 @@ func (w *world) current(m *machine, k *key) bool {
 }
 
 // doubt marks a key as unsure if some holder lacks its latest entry, because the explorer then cannot predict which entry survives. It is
-// called before some copies are lost, and after old ones have come back.
+// called before some copies are lost, and after old ones have come back. Different subjects count too, because Keyferry may leave those to a
+// person, as it does with names.
 func (w *world) doubt(keys ...*key) {
 	for _, k := range keys {
+		subjects := map[string]bool{}
 		for _, m := range w.holders(k) {
-			k.unsure = k.unsure || m.seats[k.slot].seen[k.fingerprint].entry != k.entry
+			h := m.seats[k.slot].seen[k.fingerprint]
+			subjects[h.subject] = true
+			k.unsure = k.unsure || h.entry != k.entry || len(subjects) > 1
 		}
 	}
 }
