@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -122,6 +123,27 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.says("twice", coverage.Incomplete, "different names from the start")
 		p.others[1].Relabel([]byte("twice"), "twice")
 		p.says("twice", coverage.Present, "")
+	})
+
+	p.scene("public key objects with different subjects from the start", func() {
+		p.synchronize(fsm.ByHand)
+		private, public := pair("subjects")
+		p.others[0].Create(public) // first, or a scan in between would take it for a later change
+		p.others[0].Create(private)
+		p.report(0)
+
+		listed, err := p.members[0].Sync.Here(p.t.Context(), "demo")
+		at := slices.IndexFunc(listed.Keys, func(k hsm.Key) bool { return k.Label == "subjects" })
+		if err != nil || at < 0 {
+			p.t.Fatalf("node1 does not list the key: %v", err)
+		}
+
+		p.others[1].Create(public.With(pkcs11.CKA_SUBJECT, string(p.ca.RawSubject)))
+		p.others[1].Create(p.certificate("subjects", "subjects", p.issue(listed.Keys[at])))
+		p.others[1].Create(private)
+		p.report(1)
+		p.synchronize(fsm.Automatic)
+		p.says("subjects", coverage.Incomplete, "import the key's certificate again")
 	})
 
 	p.scene("an old key package undoes nothing", func() {
