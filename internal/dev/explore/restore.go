@@ -264,6 +264,10 @@ func (w *world) checkRestored(m *machine, messages []string) error {
 		return err
 	}
 
+	for slot, t := range tokens { // the restore may close a slot again before the cluster is observed
+		m.seats[slot].seen = t
+	}
+
 	for _, k := range w.keys {
 		switch h, back := tokens[k.slot][k.fingerprint]; {
 		case back && k.ordered:
