@@ -19,19 +19,11 @@ import (
 // ProtocolExpected is the first protocol that records vanished keys, who has decided to destroy a key, and which keys drills have tested.
 const ProtocolExpected = 5
 
-// protocolOwnRemovals is the first protocol in which the removal of a last copy does not explain the later loss of a copy that was out of
-// reach at that time, such as one on an offline node.
-const protocolOwnRemovals = 7
-
 const (
-	actVanished     = "key.vanished"
-	keysConfirmLoss = "keys.confirm-loss"
+	actVanished = "key.vanished"
 
 	// maxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
 	maxVanishedEntries = 20
-
-	// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
-	removalLife = 10 * time.Minute
 )
 
 // A Vanished is a key whose last copy is gone although nobody has decided that.
@@ -272,65 +264,6 @@ func (s *State) accountsFor(before *State, v Vanished) bool {
 	return false
 }
 
-// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost. A lookalike
-// may be the same token, so the decision includes it.
-func (s *State) removalCovers(node string, v Vanished) bool {
-	if s.Protocol() < protocolOwnRemovals || node == v.Node {
-		return true
-	}
-
-	slot := s.Slots[v.Slot]
-	return slices.Contains(slot.changesWith(node), v.Node) || slices.Contains(slot.Lookalikes()[node], v.Node)
-}
-
-// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
-// because the node reports the removal only after the act, when it is sure that the key is gone. It also goes to the nodes that are
-// removing the key already, because any of them may be the last to report.
-func (s *State) expectRemoval(c *BeginAct, m Meta) {
-	keys := c.Keys.Items()
-	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || !s.Keys[c.Slot][m.Node].List().Has(keys[0].Fingerprint) {
-		return
-	}
-
-	fp := keys[0].Fingerprint
-	for _, node := range sorted(s.Keys[c.Slot]) {
-		inv := s.Keys[c.Slot][node]
-		alsoRemoves := inv.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
-		if node != m.Node && !alsoRemoves {
-			continue
-		}
-
-		inv.Ending = with(inv.Ending, fp, m.Time.Add(removalLife))
-		maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
-		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
-	}
-}
-
-// dropSurvivors drops what expectRemoval has noted for the keys that have survived their removal, so that their later loss is noticed.
-func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
-	if s.Protocol() < protocolOwnRemovals {
-		return
-	}
-
-	for fp, act := range held.Removing {
-		if slices.Contains(c.Survived, act) {
-			held.Ending = orNil(without(held.Ending, fp))
-		}
-	}
-}
-
-// takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement. It is in time
-// however late the report comes, if the node has not seen the key since its removal began.
-func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
-	until, expected := i.Ending[fp]
-	if expected {
-		i.Ending = orNil(without(i.Ending, fp))
-	}
-
-	unsettled := expected && i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
-	return unsettled || now.Before(until)
-}
-
 // recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is
 // full, only keys with a purpose are added, up to a second limit.
 func (s *State) recordVanished(before *State, keys []Vanished, m Meta) {
@@ -385,81 +318,4 @@ func (s *State) forgetVanished(slot string, fingerprints iter.Seq[string]) {
 	if rest != nil {
 		s.Vanished = orNil(rest)
 	}
-}
-
-// MaxConfirmedKeys limits the keys in one ConfirmLoss, so that it fits a request for approval.
-const MaxConfirmedKeys = 500
-
-// The audit entry of a ConfirmLoss has room for the first keys. The others are in further entries.
-const (
-	describedKeys = 2
-	keysPerEntry  = 7
-)
-
-// ConfirmLoss is a person's decision that vanished keys are gone for good. Their backups may then be deleted.
-type ConfirmLoss struct {
-	Slot   string   `json:"slot"`
-	Keys   []string `json:"keys"` // fingerprints
-	Reason string   `json:"reason"`
-
-	Certificates bool `json:"certificates,omitempty" since:"6"` // only their certificates have vanished, and the keys stay
-}
-
-func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }
-
-func (c *ConfirmLoss) rules() rules {
-	return personal(ofSlot(c.Slot, c.Keys...), effects{also: destroyActs}).notByNodes(refuse("deletion-by-node"))
-}
-
-func (c *ConfirmLoss) describe() (string, string) {
-	what := plural(len(c.Keys), "key")
-	if c.Certificates {
-		what = "only the certificates of " + what
-	}
-	return "slot/" + c.Slot, clipTo(what+", "+strings.Join(c.Keys[:min(len(c.Keys), describedKeys)], " ")+": "+c.Reason, maxText-10)
-}
-
-func (c *ConfirmLoss) validate() error {
-	if strings.TrimSpace(c.Reason) == "" {
-		return Errorf(Invalid, "a reason is needed for the audit log")
-	}
-	return check(checkLabel(c.Slot), checkFingerprints(c.Keys), checkRange("number of keys", len(c.Keys), 1, MaxConfirmedKeys),
-		checkText("reason", c.Reason, maxReason))
-}
-
-// allowed refuses API tokens. It also refuses to give up a master escrow key that copies in escrow still need.
-func (c *ConfirmLoss) allowed(s *State, m Meta) error {
-	if c.Certificates {
-		return m.Actor.InPerson()
-	}
-	return check(checkEach(c.Keys, s.checkMasterUnused), m.Actor.InPerson())
-}
-
-func (c *ConfirmLoss) apply(s *State, m Meta) error {
-	find := s.VanishedKey
-	if c.Certificates {
-		find = s.VanishedCertificate
-	}
-
-	var orders []Destruction
-	for _, fp := range c.Keys {
-		v, found := find(c.Slot, fp)
-		if !found {
-			return refuse("not-vanished", clip(fp), c.Slot)
-		}
-		orders = append(orders, Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
-			DeletedOn: v.Node, DeletedAt: v.Time})
-	}
-
-	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), describedKeys):], keysPerEntry) {
-		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), maxEntryKeys)], fp) })
-		s.record(m, Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, further...),
-			Detail: clipTo("further keys: "+strings.Join(keys, " "), maxText)})
-	}
-
-	if c.Certificates {
-		s.confirmUncertified(c.Slot, c.Keys)
-		return nil
-	}
-	return s.destroy(EndedByLoss, orders...)
 }

@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// This file notes that a person removes the last copy of a key, so that the key does not count as vanished.
+
+// protocolOwnRemovals is the first protocol in which the removal of a last copy does not explain the later loss of a copy that was out of
+// reach at that time, such as one on an offline node.
+const protocolOwnRemovals = 7
+
+// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
+const removalLife = 10 * time.Minute
+
+// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost. A lookalike
+// may be the same token, so the decision includes it.
+func (s *State) removalCovers(node string, v Vanished) bool {
+	if s.Protocol() < protocolOwnRemovals || node == v.Node {
+		return true
+	}
+
+	slot := s.Slots[v.Slot]
+	return slices.Contains(slot.changesWith(node), v.Node) || slices.Contains(slot.Lookalikes()[node], v.Node)
+}
+
+// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
+// because the node reports the removal only after the act, when it is sure that the key is gone. It also goes to the nodes that are
+// removing the key already, because any of them may be the last to report.
+func (s *State) expectRemoval(c *BeginAct, m Meta) {
+	keys := c.Keys.Items()
+	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || !s.Keys[c.Slot][m.Node].List().Has(keys[0].Fingerprint) {
+		return
+	}
+
+	fp := keys[0].Fingerprint
+	for _, node := range sorted(s.Keys[c.Slot]) {
+		inv := s.Keys[c.Slot][node]
+		alsoRemoves := inv.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
+		if node != m.Node && !alsoRemoves {
+			continue
+		}
+
+		inv.Ending = with(inv.Ending, fp, m.Time.Add(removalLife))
+		maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
+		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
+	}
+}
+
+// dropSurvivors drops what expectRemoval has noted for the keys that have survived their removal, so that their later loss is noticed.
+func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
+	if s.Protocol() < protocolOwnRemovals {
+		return
+	}
+
+	for fp, act := range held.Removing {
+		if slices.Contains(c.Survived, act) {
+			held.Ending = orNil(without(held.Ending, fp))
+		}
+	}
+}
+
+// takeRemoval reports whether expectRemoval has announced the removal of a key in time, and drops the announcement. It is in time
+// however late the report comes, if the node has not seen the key since its removal began.
+func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
+	until, expected := i.Ending[fp]
+	if expected {
+		i.Ending = orNil(without(i.Ending, fp))
+	}
+
+	unsettled := expected && i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
+	return unsettled || now.Before(until)
+}
