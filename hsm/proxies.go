@@ -13,10 +13,7 @@ const p11Kit = "PKCS#11 Kit"
 
 const proxyAdvice = "A proxy forwards only the mechanisms that it knows: try the HSM's own module."
 
-const (
-	rvDeviceError     = 0x30
-	rvAlreadyLoggedIn = 0x100
-)
+const rvAlreadyLoggedIn = 0x100
 
 func hasRV(err error, rv uint) bool {
 	e, is := errors.AsType[*Error](err)
@@ -26,7 +23,7 @@ func hasRV(err error, rv uint) bool {
 // mayBeDisconnected reports whether an error is the one with which p11-kit answers every call after it has lost its connection.
 // Only a new process connects again.
 func (m *Module) mayBeDisconnected(err error) bool {
-	return hasRV(err, rvDeviceError) && m.Profile().proxied
+	return hasRV(err, RVDeviceError) && m.Profile().proxied
 }
 
 // trySharingLogin is TryCode for a token whose login holds for the second child, too, as behind the daemon of pkcs11-proxy. A code is

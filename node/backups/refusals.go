@@ -11,14 +11,11 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// deviceError is CKR_DEVICE_ERROR, which may be transient.
-const deviceError = 0x30
-
 // refusal reports whether err says that the HSM does not do something, so that the next backup would fail in the same way. If so, it
 // also returns the HSM's error.
 func refusal(err error) (*hsm.Error, bool) {
 	e, ofHSM := errors.AsType[*hsm.Error](err)
-	if !ofHSM || hsm.Transient(e.RV) || e.RV == deviceError {
+	if !ofHSM || hsm.Transient(e.RV) || e.RV == hsm.RVDeviceError {
 		return nil, false
 	}
 	switch e.Code {

@@ -134,13 +134,10 @@ func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]
 // maxMarkFailures ends the attempts at a mark, because a module that always fails there would otherwise never report a key again.
 const maxMarkFailures = 3
 
-// deviceError is CKR_DEVICE_ERROR, which may be transient.
-const deviceError = 0x30
-
 // mayRetry counts a failure of the module, and reports whether the mark is worth another attempt. A refusal of the label is not.
 func (w *rollbackWatch) mayRetry(cause error) bool {
 	e, ofHSM := errors.AsType[*hsm.Error](cause)
-	if !tokens.Interrupted(cause) && (!ofHSM || e.RV != deviceError) {
+	if !tokens.Interrupted(cause) && (!ofHSM || e.RV != hsm.RVDeviceError) {
 		return false
 	}
 
