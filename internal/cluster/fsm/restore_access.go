@@ -16,6 +16,10 @@ import (
 type LostAccess struct {
 	Tokens []LostToken `json:"tokens,omitempty"` // empty if the restore has recorded nothing
 	Grants []LostGrant `json:"grants,omitempty"` // all that are not about one token
+
+	// Interim has the tokens of a cluster that was lost again before its restore was finished. They say where the slot was closed. They
+	// do not count as access, because nobody may have accepted them.
+	Interim []LostToken `json:"interim,omitempty"`
 }
 
 // A LostToken is a token that a slot had.
@@ -45,8 +49,8 @@ func (g LostGrant) grant() access.Grant {
 }
 
 func (a LostAccess) validate() error {
-	return check(checkRange("number of tokens", len(a.Tokens), 0, 2*maxNodes),
-		checkEach(a.Tokens, func(t LostToken) error {
+	return check(checkRange("number of tokens", max(len(a.Tokens), len(a.Interim)), 0, 2*maxNodes),
+		checkEach(slices.Concat(a.Tokens, a.Interim), func(t LostToken) error {
 			return check(checkName("node name", t.Node), checkOneOf("mode", t.Mode, Generated, Manual, Shared))
 		}),
 		checkEach(a.Grants, func(g LostGrant) error {
@@ -55,42 +59,33 @@ func (a LostAccess) validate() error {
 }
 
 // LostAccessOf returns the access to a slot, as a restore of s would record it. An unfinished restore passes on what it has recorded,
-// and that the slot has been closed since.
+// and where the slot has been closed since.
 func LostAccessOf(s *State, label string) (a LostAccess) {
 	slot := s.Slots[label]
-	deactivated := false
-	active := false
-	for _, seat := range slot.Seats {
-		deactivated = deactivated || seat.ClosedBy != ""
-		active = active || (seat.State == Active && !seat.Waits)
-	}
-
-	// On an offline machine, a guarded token was active only for this backup.
-	inCeremony := func(v Vacancy) bool { return s.Settings.Offline && v.Guarded() }
-	closedEverywhere := deactivated && !active
-
 	if earlier := s.lostSlot(label).Access; s.Unfinished() && len(earlier.Tokens) > 0 {
-		earlier.Tokens = slices.Clone(earlier.Tokens)
-		for i, t := range earlier.Tokens {
-			earlier.Tokens[i].Closed = t.Closed || closedEverywhere || inCeremony(Vacancy{Mode: t.Mode, Kept: t.Kept})
-		}
+		earlier.Interim = s.interimTokens(slot)
 		return earlier
 	}
 
 	for _, node := range sorted(slot.Seats) {
-		if seat := slot.Seats[node]; !seat.Waits {
-			a.Tokens = append(a.Tokens, LostToken{Node: node, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Level: seat.Level,
-				Closed: inCeremony(seat.vacancy()) || (deactivated && seat.State != Active)})
+		if !slot.Seats[node].Waits {
+			a.Tokens = append(a.Tokens, s.lostTokenOn(slot, node))
 		}
 	}
 	for _, v := range slot.Vacant {
-		a.Tokens = append(a.Tokens, LostToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept, Level: v.Level, Closed: closedEverywhere || inCeremony(v)})
+		a.Tokens = append(a.Tokens, LostToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept, Level: v.Level, Closed: s.closesVacancy(slot, v)})
 	}
 
 	for _, g := range s.lastingGrants(slot) {
 		a.Grants = append(a.Grants, lostGrantOf(g))
 	}
 	return a
+}
+
+// lostTokenOn returns a node's token in a slot, as a restore of s would record it.
+func (s *State) lostTokenOn(slot Slot, node string) LostToken {
+	seat := slot.Seats[node]
+	return LostToken{Node: node, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Level: seat.Level, Closed: s.closesSeat(slot, seat)}
 }
 
 // lastingGrants returns the grants of a slot that are not about one token. API tokens are left out: they end with a restore, and have no
@@ -140,11 +135,10 @@ func shortDigest(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256
 
 // replacedTokens returns, by node, the lost token that each token of a slot stands for: that of the node with the same name, or else one that
 // is left. Of those, it prefers one with the same guards, and then the strictest. Nodes choose in the order in which they have joined, so
-// that a token beyond the number of the lost ones is that of the newest node.
-func (s *State) replacedTokens(slot Slot) map[string]LostToken {
-	pairs := map[string]LostToken{}
-	var left []LostToken
-	for _, t := range s.lostSlot(slot.Label).Access.Tokens {
+// that a token beyond the number of the lost ones is that of the newest node. It also returns the lost tokens that nothing stands for.
+func (s *State) replacedTokens(slot Slot, lost []LostToken) (pairs map[string]LostToken, left []LostToken) {
+	pairs = map[string]LostToken{}
+	for _, t := range lost {
 		if _, seated := slot.Seats[t.Node]; seated && pairs[t.Node].Node == "" {
 			pairs[t.Node] = t
 		} else {
@@ -165,7 +159,7 @@ func (s *State) replacedTokens(slot Slot) map[string]LostToken {
 			}
 		}
 	}
-	return pairs
+	return pairs, left
 }
 
 // Widenings returns the access to a slot that is wider than in the lost cluster, and that nobody has accepted.
@@ -177,7 +171,7 @@ func (s *State) Widenings(label string) []access.Change {
 		return nil
 	}
 
-	pairs := s.replacedTokens(slot)
+	pairs, _ := s.replacedTokens(slot, lost.Access.Tokens)
 	ofTokens := widerTokens(slot, pairs)
 	changes := slices.Concat(s.widerGrants(slot, lost.Access), ofTokens, s.widerKeys(slot, ofTokens))
 	for i := range changes {
@@ -267,28 +261,4 @@ func (s *State) acceptWidenings(after *Restored, reason string) (entries []Entry
 		entries = append(entries, Entry{Scope: NewScope([]string{label}), Detail: clipTo("wider access to slot/"+label+": "+reason, maxText)})
 	}
 	return entries
-}
-
-// WasClosed reports whether a person had deactivated a slot of the lost cluster on some node, or the slot opened only for ceremonies.
-func (l LostSlot) WasClosed() bool {
-	return slices.ContainsFunc(l.Access.Tokens, func(t LostToken) bool { return t.Closed })
-}
-
-// Reopened returns the nodes on which a slot is active although it was closed in the lost cluster. It leaves out nodes that store the code,
-// because they cannot close the slot: Widenings has those.
-func (s *State) Reopened(label string) []string {
-	lost := s.lostSlot(label)
-	if !s.Unfinished() || !lost.WasClosed() {
-		return nil
-	}
-
-	slot := s.Slots[label]
-	pairs := s.replacedTokens(slot)
-	anyOpen := slices.ContainsFunc(lost.Access.Tokens, func(t LostToken) bool { return !t.Closed })
-	return slices.DeleteFunc(sorted(slot.Seats), func(node string) bool {
-		was, paired := pairs[node]
-		wasOpen := (paired && !was.Closed) || (!paired && anyOpen)
-		seat := slot.Seats[node]
-		return wasOpen || seat.State != Active || !seat.vacancy().Guarded()
-	})
 }

@@ -70,46 +70,6 @@ func TestWideningNamesTheNewestNode(t *testing.T) {
 	}
 }
 
-// An offline machine was restored from a larger cluster. It is restored again, under the name of one of the nodes that it has lost.
-func TestOfflineSlotIsClosedOnEachNode(t *testing.T) {
-	lost := manualSlot(t)
-	lost.Settings.Offline = true
-	slot := lost.Slots["rootca"]
-	slot.Vacant = []Vacancy{{Node: "node9", Mode: Manual}}
-	lost.Slots = with(lost.Slots, "rootca", slot)
-
-	s := play(t, restoreOn(t, lost, "node9", "anna"), step{"node9", anna, &PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
-	if got := s.Reopened("rootca"); !slices.Equal(got, []string{"node9"}) {
-		t.Errorf("the slot is to be closed on %q", got)
-	}
-}
-
-// A backup is created before the checklist of a restore is finished. Its own restore must close what people have closed meanwhile.
-func TestSlotClosedDuringARestore(t *testing.T) {
-	base := restoreOn(t, manualSlot(t), "node9", "anna")
-	base = play(t, base, enables(base, "carl"), step{"node9", anna, &PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
-
-	offline := *base
-	offline.Settings.Offline = true
-
-	deactivated := *base
-	slot := base.Slots["rootca"]
-	seat := slot.Seats["node9"]
-	seat.State = Down
-	seat.ClosedBy = "account/anna"
-	slot.Seats = with(slot.Seats, "node9", seat)
-	deactivated.Slots = with(base.Slots, "rootca", slot)
-
-	for name, s := range map[string]*State{"offline": &offline, "deactivated": &deactivated} {
-		if !(LostSlot{Access: LostAccessOf(s, "rootca")}).WasClosed() {
-			t.Errorf("%s: the slot counts as active", name)
-		}
-	}
-	if (LostSlot{Access: LostAccessOf(base, "rootca")}).WasClosed() {
-		t.Error("a slot that nobody has closed counts as closed")
-	}
-}
-
 func TestLaterBackupSetsTheAccessToCompareWith(t *testing.T) {
 	lost := manualSlot(t)
 	later := play(t, lost, step{"node1", anna, &PutAccount{Name: "carl", Roles: []RoleGrant{{Role: Auditor}}}})

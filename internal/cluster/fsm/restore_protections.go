@@ -86,7 +86,8 @@ func (s *State) WeakensKey(label, node, fp string) bool {
 		return true
 	}
 
-	was, paired := s.replacedTokens(s.Slots[label])[node]
+	pairs, _ := s.replacedTokens(s.Slots[label], lost.Access.Tokens)
+	was, paired := pairs[node]
 	return paired && k.strictness() > was.strictness()
 }
 

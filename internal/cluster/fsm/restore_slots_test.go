@@ -94,7 +94,13 @@ func TestRestoreRemembers(t *testing.T) {
 	}
 
 	for when, s := range map[string]*State{"restored": s, "lost again before the restore was finished": restoreOn(t, s, "node8", "anna")} {
-		if got := s.Backup.After.Slots["rootca"]; !reflect.DeepEqual(got, want) {
+		got := s.Backup.After.Slots["rootca"]
+		if !slices.Equal(got.Access.lastTokens(), want.Access.Tokens) {
+			t.Errorf("%s: the last tokens were %+v", when, got.Access.lastTokens())
+		}
+
+		got.Access.Interim = nil
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the slot was %+v", when, got)
 		}
 		if !reflect.DeepEqual(s.Slots["rootca"].Partition, lost.Slots["rootca"].Partition) || s.KeyKind("rootca", "key-root") != UseCA || !slices.Equal(s.SuspendedClients(), []string{"build"}) {
