@@ -37,6 +37,10 @@ func (w *world) goOffline(t target) error {
 		return err
 	}
 
+	for _, slot := range slotNames {
+		w.closed[slot] = true
+	}
+
 	failed := w.useOffline(t, earlier)
 	if failed != nil && !refused(failed) {
 		return failed

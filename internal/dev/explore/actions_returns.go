@@ -167,6 +167,7 @@ func (w *world) joinAgain(m *machine) error {
 
 	w.snapshot = nil
 	w.lists = nil
+	w.cameBack = true
 	if err := w.enter(m, i); err != nil {
 		return err
 	}

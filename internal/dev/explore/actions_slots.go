@@ -77,6 +77,7 @@ func (w *world) closeSlot(m *machine, slot string, flags ...string) error {
 	_, err := w.change(m, "slot.deactivate", "", append([]string{"slots", "deactivate", slot}, flags...)...)
 	if err == nil {
 		m.seats[slot].closed = true
+		w.closed[slot] = true
 	}
 	return err
 }

@@ -150,7 +150,10 @@ func (w *world) mend() error {
 		}
 	}
 
-	if err := cmp.Or(w.acceptChangesSinceRestore(), w.backUp(w.members...)); err != nil {
+	if err := w.acceptChangesSinceRestore(); err != nil {
+		return err
+	}
+	if err := w.backUp(w.members...); err != nil {
 		return err
 	}
 

@@ -89,7 +89,7 @@ func (w *world) finishRestore(m *machine) error {
 }
 
 // acceptChangesSinceRestore dismisses the items that later steps have opened. While a restore is unfinished, its checklist rightly lists each
-// slot that a person has activated again, and each new way to the keys.
+// new way to the keys, and mending alone adds one with its second node. It also lists each slot that was closed and is active again.
 func (w *world) acceptChangesSinceRestore() error {
 	if !w.last.reports("restore_unfinished") {
 		return nil
@@ -97,10 +97,17 @@ func (w *world) acceptChangesSinceRestore() error {
 
 	for _, item := range []string{"access", "closed"} {
 		tasks, err := w.first().tasks(item)
-		if err == nil && len(tasks) > 0 {
-			_, err = w.change(w.first(), "", "", "backup", "checklist", "dismiss", item, "--reason", "it was changed on purpose")
-		}
 		if err != nil {
+			return err
+		}
+		if len(tasks) == 0 {
+			continue
+		}
+		if item == "closed" && slices.ContainsFunc(tasks, func(t task) bool { return !w.closed[t.Slot] }) {
+			return w.broken(checklistStays, "it asks to deactivate a slot that was never closed: %+v", tasks)
+		}
+
+		if _, err := w.change(w.first(), "", "", "backup", "checklist", "dismiss", item, "--reason", "it was changed on purpose"); err != nil {
 			return err
 		}
 	}

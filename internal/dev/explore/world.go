@@ -151,6 +151,7 @@ type world struct {
 
 	left    map[string]*machine // by name, the machines that were removed or lost, and can come back
 	emptied map[string]bool     // the slots that have been without tokens
+	closed  map[string]bool     // the slots that have been deactivated on some node, or were on an offline machine
 	turn    *sync.Mutex         // guards the world while a step runs on several nodes
 
 	reviews    reviewLog
@@ -170,6 +171,7 @@ type world struct {
 	nodeLost    bool                // a machine has left, and with it the knowledge of its backups
 	policyLasts bool                // a slot that lost all its tokens had a policy; the record has dropped it, but Keyferry may still enforce it
 	wentBack    bool                // the cluster has given up a part of its history, or may have
+	cameBack    bool                // a machine has joined again with its tokens
 	alarmed     bool                // something has happened that is a security alert
 
 	drilled, drillMissed bool // drilled: a drill has run; drillMissed: the last one did not verify all keys
@@ -188,7 +190,7 @@ type world struct {
 func newWorld(c conditions) (*world, error) {
 	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
 		crls: map[string]*crlRecord{}, issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
-		left: map[string]*machine{}, emptied: map[string]bool{}, reviews: newReviewLog(),
+		left: map[string]*machine{}, emptied: map[string]bool{}, closed: map[string]bool{}, reviews: newReviewLog(),
 		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
 	var err, other error
 	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
@@ -303,15 +305,15 @@ func (w *world) current(m *machine, k *key) bool {
 }
 
 // doubt marks a key as unsure if some holder lacks its latest entry, because the explorer then cannot predict which entry survives. It is
-// called before some copies are lost, and after old ones have come back. Different subjects count too, because Keyferry may leave those to a
-// person, as it does with names.
+// called before some copies are lost, and after old ones have come back. Different subjects count only after a machine has joined again with
+// its tokens. Keyferry then sees them as different from the start, and leaves them to a person.
 func (w *world) doubt(keys ...*key) {
 	for _, k := range keys {
 		subjects := map[string]bool{}
 		for _, m := range w.holders(k) {
 			h := m.seats[k.slot].seen[k.fingerprint]
 			subjects[h.subject] = true
-			k.unsure = k.unsure || h.entry != k.entry || len(subjects) > 1
+			k.unsure = k.unsure || h.entry != k.entry || (w.cameBack && len(subjects) > 1)
 		}
 	}
 }
