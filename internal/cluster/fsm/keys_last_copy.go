@@ -15,15 +15,15 @@ const protocolOwnRemovals = 7
 // removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
 const removalLife = 10 * time.Minute
 
-// removalCovers reports whether a person who removes a key on a node has also decided about the copy that v has lost. A lookalike
-// may be the same token, so the decision includes it.
-func (s *State) removalCovers(node string, v Vanished) bool {
+// removalCovers reports whether a person who has removed a key on a node, some time ago, has also decided about the copy that v has lost.
+// A lookalike may be another token, so the decision includes it only if the key goes there at about the same time.
+func (s *State) removalCovers(node string, ago time.Duration, v Vanished) bool {
 	if s.Protocol() < protocolOwnRemovals || node == v.Node {
 		return true
 	}
 
 	slot := s.Slots[v.Slot]
-	return slices.Contains(slot.changesWith(node), v.Node) || slices.Contains(slot.Lookalikes()[node], v.Node)
+	return slices.Contains(slot.changesWith(node), v.Node) || (ago < removalLife && slices.Contains(slot.Lookalikes()[node], v.Node))
 }
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
@@ -38,13 +38,12 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	fp := keys[0].Fingerprint
 	for _, node := range sorted(s.Keys[c.Slot]) {
 		inv := s.Keys[c.Slot][node]
-		alsoRemoves := inv.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
-		if node != m.Node && !alsoRemoves {
+		if node != m.Node && !s.isUnsettled(inv, fp) {
 			continue
 		}
 
 		inv.Ending = with(inv.Ending, fp, m.Time.Add(removalLife))
-		maps.DeleteFunc(inv.Ending, func(_ string, until time.Time) bool { return until.Before(m.Time) })
+		maps.DeleteFunc(inv.Ending, func(other string, until time.Time) bool { return until.Before(m.Time) && !s.isUnsettled(inv, other) })
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
 }
@@ -70,6 +69,10 @@ func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
 		i.Ending = orNil(without(i.Ending, fp))
 	}
 
-	unsettled := expected && i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
-	return unsettled || now.Before(until)
+	return now.Before(until) || (expected && s.isUnsettled(*i, fp))
+}
+
+// isUnsettled reports whether a node has begun to remove a key, and has not reported the result. What expectRemoval has noted lasts that long.
+func (s *State) isUnsettled(i Inventory, fp string) bool {
+	return i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
 }

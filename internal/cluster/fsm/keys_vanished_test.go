@@ -69,6 +69,17 @@ func TestLastCopy(t *testing.T) {
 	}
 }
 
+// playLate applies a step when removalLife has long passed.
+func playLate(t *testing.T, s *State, st step) *State {
+	t.Helper()
+	m := Meta{Time: clockOf(s).Add(2 * removalLife), Node: st.node, Actor: st.actor}
+	next, err := Next(s, s.Index+1, &LogEntry{Kind: st.cmd.Kind(), Command: st.cmd, Meta: m})
+	if err != nil {
+		t.Fatalf("%s: %v", st.cmd.Kind(), err)
+	}
+	return next
+}
+
 // A person who accepts the loss of a key decides about the copies that go with that removal, and not about one that stays.
 func TestLastCopyBesideAnother(t *testing.T) {
 	last := func(node string, offline ...string) step {
@@ -105,12 +116,23 @@ func TestLastCopyBesideAnother(t *testing.T) {
 		}
 	}
 
-	s := playLosing(t, twoCopies(t), append(together, reportsGone("node1"))...)
-	late := reportsGone("node2")
-	s, err := Next(s, s.Index+1, &LogEntry{Kind: late.cmd.Kind(), Command: late.cmd,
-		Meta: Meta{Time: clockOf(s).Add(2 * removalLife), Node: "node2", Actor: daemon2}})
-	if err != nil || len(s.Vanished) > 0 || s.listsKey("payments", "root") {
-		t.Errorf("a removal that is reported late: %v, and the vanished keys are %+v", err, s.Vanished)
+	s := playLosing(t, twoCopies(t), slices.Concat(alike, besideOffline)...)
+	s = playLate(t, s, reportsGone("node2"))
+	if v, _ := s.VanishedKey("payments", "root"); v.Cause != VanishedDeleted {
+		t.Errorf("a token with the same serial number loses the key much later: cause %q", v.Cause)
+	}
+
+	unreported := playLosing(t, twoCopies(t), append(together, reportsGone("node1"))...)
+	another := last("node2")
+	another.cmd.(*BeginAct).Keys = ListOf(ActKey{Fingerprint: "other"})
+	for name, s := range map[string]*State{
+		"alone":                 unreported,
+		"after another removal": playLate(t, play(t, unreported, holdsKey("node2", "other")), another),
+	} {
+		s = playLate(t, s, reportsGone("node2"))
+		if len(s.Vanished) > 0 || s.listsKey("payments", "root") {
+			t.Errorf("a removal that is reported late, %s: the vanished keys are %+v", name, s.Vanished)
+		}
 	}
 
 	s = twoCopies(t)
