@@ -216,7 +216,8 @@ func (s *State) endMassLoss(slot, node string) {
 	}
 }
 
-// logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots, and the end of all their losses.
+// logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots. It ends their losses, except those that
+// another node can go on watching.
 func (s *State) logLastLosses(before *State, m Meta) {
 	for _, slot := range sorted(before.Keys) {
 		for _, node := range sorted(before.Keys[slot]) {
@@ -226,14 +227,46 @@ func (s *State) logLastLosses(before *State, m Meta) {
 				continue
 			}
 
+			lost := map[string]uint64{}
+			maps.Copy(lost, inv.Lost)
 			open := inv.lossEntries()
 			if keys := before.provedLosses(slot, node, m.Time); len(keys) > 0 {
 				s.record(m, before.lossEntry(slot, node, keys))
 				open = append(open, LastAuditSeq(s))
+				for _, g := range keys {
+					lost[g.Key.Fingerprint] = LastAuditSeq(s)
+				}
 			}
+
+			watched := s.handOverLosses(before.Slots[slot], node, lost)
+			open = slices.DeleteFunc(open, func(seq uint64) bool { return slices.Contains(watched, seq) })
 			s.stopAwaiting(slot, open, "that token of node/"+node+" has left the slot", m)
 		}
 	}
+}
+
+// handOverLosses gives the lost keys of a node that has left a slot to one that changes with it, and that lacks them too. was is the slot
+// before the node left. It returns the audit entries of the losses that the other node now has.
+func (s *State) handOverLosses(was Slot, node string, lost map[string]uint64) []uint64 {
+	for _, heir := range was.changesWith(node) {
+		inv := s.Keys[was.Label][heir]
+		seat, seated := s.Slots[was.Label].Seats[heir]
+		if !seated || seat.Serial != was.Seats[heir].Serial || len(inv.Lost)+len(lost) > maxKeys {
+			continue
+		}
+
+		all := maps.Clone(lost)
+		maps.DeleteFunc(all, func(fp string, _ uint64) bool { return inv.List().Has(fp) })
+		maps.Copy(all, inv.Lost)
+		if len(all) == len(inv.Lost) {
+			continue
+		}
+
+		inv.Lost = all
+		s.Keys = with(s.Keys, was.Label, with(s.Keys[was.Label], heir, inv))
+		return inv.lossEntries()
+	}
+	return nil
 }
 
 // provedLosses returns the unlogged keys of a token. It leaves out those that may still be there, that their node has destroyed itself, or

@@ -117,6 +117,28 @@ func TestLossIsLoggedWhenTokenLeaves(t *testing.T) {
 	}
 }
 
+func TestLossEndsWithARestore(t *testing.T) {
+	list := hsmEntries(restoreOn(t, play(t, twoTokens(t), node2Loses("key-1"), node2IsQuiet), "node9", "anna"))
+	if len(list) != 2 || list[1].Act != actKeysGivenUp {
+		t.Errorf("the entries are %+v", list)
+	}
+}
+
+// The node that has logged the loss leaves, and a linked token still lacks the key.
+func TestLossOutlastsItsNode(t *testing.T) {
+	node1Loses := step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-1"}}}
+	linked := play(t, twoTokens(t), step{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByDevice}}})
+	s := playLosing(t, linked, node1Loses, node2Loses("key-1"), node2IsQuiet, step{"node1", anna, &RemoveNode{Node: "node2"}})
+	if list := hsmEntries(s); len(list) != 1 {
+		t.Errorf("while the key is missing, the entries are %+v", list)
+	}
+
+	s = play(t, s, holdsKey("node1", "key-1"))
+	if list := hsmEntries(s); len(list) != 2 || list[1].Act != actKeysBack {
+		t.Errorf("with the key back, the entries are %+v", list)
+	}
+}
+
 func TestExplainedRemovalIsNoLoss(t *testing.T) {
 	begin := func(act string) *BeginAct {
 		return &BeginAct{ID: "a", Act: act, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Keys: ListOf(ActKey{Fingerprint: "key-1"})}

@@ -97,6 +97,9 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 		next.Backup.After.Seq = LastAuditSeq(s)
 		next.Backup.After.Rehearsal = r.Rehearsal
 	}
+	if next.Protocol() >= ProtocolHSMEvents {
+		next.logLastLosses(s, m)
+	}
 
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})
