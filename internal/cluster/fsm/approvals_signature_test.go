@@ -218,3 +218,25 @@ func TestPasskeysThatSign(t *testing.T) {
 	_, err = try(t, s, again)
 	wantCode(t, err, Denied)
 }
+
+// Under a policy with signed approvals, only accounts with a passkey that signs can help a restore.
+func TestDisabledApproversNeedAPasskey(t *testing.T) {
+	officer := []RoleGrant{{Role: SecurityOfficer}}
+	s := &State{
+		Policies: map[string]Policy{backupRestore: {Act: backupRestore, Needs: 1, Role: SecurityOfficer, Signed: true}},
+		Accounts: map[string]Account{
+			"anna": {Name: "anna", Roles: officer},
+			"ben":  {Name: "ben", Roles: officer, Disabled: true},
+			"dan":  {Name: "dan", Roles: officer, Disabled: true},
+		},
+	}
+	dan := s.Accounts["dan"]
+	dan.Passkeys = []Passkey{newDevice("approval key").passkey()}
+	s.Accounts["dan"] = dan
+	s.Backup.After = &Restored{Time: epoch, Closed: []string{"ben", "dan"}}
+
+	request := Approval{Kind: new(BeginAct).Kind(), Act: backupRestore, Asker: carl}
+	if got := s.DisabledApprovers(request); len(got) != 1 || got[0] != "dan" {
+		t.Errorf("got %q", got)
+	}
+}

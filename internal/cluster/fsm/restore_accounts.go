@@ -210,7 +210,10 @@ func (s *State) RootCanEnable(node, name string) bool {
 // can log in.
 func (s *State) DisabledApprovers(a Approval) (names []string) {
 	for _, p := range s.rules(a) {
-		able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.eligibleUnder(s.Accounts[name], a, p) })
+		canApprove := func(account Account) bool {
+			return s.eligibleUnder(account, a, p) && (!p.Signed || account.canSignApprovals())
+		}
+		able := slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !canApprove(s.Accounts[name]) })
 		if len(able) >= a.needs(p) {
 			continue
 		}
@@ -218,7 +221,7 @@ func (s *State) DisabledApprovers(a Approval) (names []string) {
 		for _, name := range s.StillClosed() {
 			account := s.Accounts[name]
 			account.Disabled = false
-			if s.eligibleUnder(account, a, p) {
+			if canApprove(account) {
 				names = append(names, name)
 			}
 		}
