@@ -184,12 +184,23 @@ func (w *world) deleteBackups(target) error {
 		err := w.first().get("/backups/coverage", &v.saved)
 		for _, k := range w.keys {
 			k.files = nil
-			if file := v.backup(k).Backup.File; file != "" && !slices.Contains(w.storedFiles(), file) {
-				return w.broken(restoreFails, "the backup of %s is %s, which is gone", k, file)
+			if b := v.backup(k).Backup; b.File != "" && !w.exists(b) {
+				return w.broken(restoreFails, "the backup of %s is %s, which is gone", k, b.File)
 			}
 		}
 		return err
 	})
+}
+
+// exists reports whether a backup is where Keyferry says that it is.
+func (w *world) exists(b savedFile) bool {
+	dir := w.nas
+	if m := w.member(b.Node); b.Local && m != nil {
+		dir = m.path("data/backups")
+	}
+
+	_, err := os.Stat(filepath.Join(dir, b.File))
+	return err == nil
 }
 
 func (w *world) backUp(machines ...*machine) error {

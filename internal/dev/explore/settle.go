@@ -73,8 +73,8 @@ func (w *world) learn(v *view) {
 			k.end = k.mayEnd
 			k.ordered = true
 		}
-		if file := v.backup(k).Backup.File; file != "" && !slices.Contains(k.files, file) {
-			k.files = append(slices.Clone(k.files), file)
+		if b := v.backup(k).Backup; b.File != "" && !b.Local && !slices.Contains(k.files, b.File) {
+			k.files = append(slices.Clone(k.files), b.File)
 		}
 	}
 }

@@ -107,8 +107,14 @@ type lostKey struct{ Key struct{ FP string } }
 
 type savedKey struct {
 	Fingerprint, Status, Cause string
-	Backup                     struct{ File string }
+	Backup                     savedFile
 	Ended                      bool `json:"acceptance_ended"`
+}
+
+// A savedFile is the best backup of a key.
+type savedFile struct {
+	Node, File string
+	Local      bool // it is on the node's own disk, from a time without the destination
 }
 
 type account struct {
