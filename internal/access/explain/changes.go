@@ -52,6 +52,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 
 	var gains []gain
 	slots := map[gain][]string{}
+	changes = slices.Concat(changes, admitted(s, changes))
 	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
 		open, opens := cmd.(*fsm.OpenSigningClient)
 		if opens {
@@ -87,6 +88,20 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
 	return sh
+}
+
+// admitted returns the accounts that gain access because a slot no longer has a list of accounts. That change itself names nobody.
+func admitted(s *fsm.State, changes []access.Change) (gains []access.Change) {
+	for _, c := range changes {
+		if c.Way != access.Accounts || c.From != "" || !slices.Contains(c.Members, access.All) {
+			continue
+		}
+		for _, g := range s.BarredAccounts(c.Slot) {
+			g.Barred = false
+			gains = append(gains, access.Change{Grant: g})
+		}
+	}
+	return gains
 }
 
 // describeOpening returns additional sentences for a client that is opened.

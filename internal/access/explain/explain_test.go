@@ -484,3 +484,23 @@ func TestAPITokens(t *testing.T) {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
 	}
 }
+
+func TestEndOfAListNamesTheAccounts(t *testing.T) {
+	s := world(1)
+	addAccount(s, "barred", fsm.CryptoOfficer)
+	addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
+	edit(s.Slots, "ca", func(slot *fsm.Slot) {
+		slot.Partition = fsm.Partition{Version: 1, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+	})
+
+	all := access.Change{Grant: access.Grant{Way: access.Accounts, Slot: "ca", Members: []string{access.All}}}
+	var who []string
+	for _, section := range Changes(s, nil, []access.Change{all}) {
+		for _, line := range section.Lines {
+			who = append(who, line.Who)
+		}
+	}
+	if got := strings.Join(who, "; "); got != "Accounts: all; As crypto officer: barred" {
+		t.Errorf("got %q", got)
+	}
+}
