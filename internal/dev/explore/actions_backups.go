@@ -25,6 +25,8 @@ var backupActions = []action{
 		}},
 	{name: "delete-backups", weight: 1, run: (*world).deleteBackups,
 		when: func(w *world, t target) bool { return hasBackups(w, t) && w.allRunning() && !w.nodeLost }},
+	{name: "copy-local-backup", weight: 10, takes: aKey, run: (*world).copyLocalBackup,
+		when: func(w *world, t target) bool { return w.needsCopyOfBackup(w.last, t.k) }},
 	{name: "download-backup", weight: 3, takes: aNode, ops: "DownloadBackup", run: (*world).downloadBackup},
 	{name: "replace-recovery-code", weight: 2, takes: aNode, ops: "CreateRecoveryCode ConfirmRecoveryCode ContinueBackupChange",
 		run: (*world).replaceRecoveryCode},
@@ -184,7 +186,8 @@ func (w *world) deleteBackups(target) error {
 		err := w.first().get("/backups/coverage", &v.saved)
 		for _, k := range w.keys {
 			k.files = nil
-			if b := v.backup(k).Backup; b.File != "" && !w.exists(b) {
+			b := v.backup(k).Backup
+			if _, missing := os.Stat(w.pathOf(b)); b.File != "" && missing != nil {
 				return w.broken(restoreFails, "the backup of %s is %s, which is gone", k, b.File)
 			}
 		}
@@ -192,15 +195,40 @@ func (w *world) deleteBackups(target) error {
 	})
 }
 
-// exists reports whether a backup is where Keyferry says that it is.
-func (w *world) exists(b savedFile) bool {
-	dir := w.nas
-	if m := w.member(b.Node); b.Local && m != nil {
-		dir = m.path("data/backups")
+// needsCopyOfBackup reports whether a key can get no further backup, and only one on a node's own disk has it.
+func (w *world) needsCopyOfBackup(v *view, k *key) bool {
+	b := v.backup(k).Backup
+	m := w.member(b.Node)
+	return k.sealed && b.Local && m != nil && m.running() && !w.withoutNAS
+}
+
+// copyLocalBackup follows Keyferry's advice to copy that file to the destination. The node finds it with its next backup.
+func (w *world) copyLocalBackup(t target) error {
+	b := w.last.backup(t.k).Backup
+	w.note("%s is copied from the disk of %s to nas.", b.File, b.Node)
+	if err := copyFile(w.pathOf(b), filepath.Join(w.nas, b.File)); err != nil {
+		return err
+	}
+	if err := w.backUp(w.member(b.Node)); err != nil {
+		return err
 	}
 
-	_, err := os.Stat(filepath.Join(dir, b.File))
-	return err == nil
+	return w.eventually(func() error {
+		var v view
+		err := w.first().get("/backups/coverage", &v.saved)
+		if err == nil && v.backup(t.k).Backup.Local {
+			return w.broken(remedyFails, "the copy of %s in nas does not count for %s", b.File, t.k)
+		}
+		return err
+	})
+}
+
+// pathOf returns where a backup is, according to Keyferry.
+func (w *world) pathOf(b savedFile) string {
+	if m := w.member(b.Node); b.Local && m != nil {
+		return filepath.Join(m.path("data/backups"), b.File)
+	}
+	return filepath.Join(w.nas, b.File)
 }
 
 func (w *world) backUp(machines ...*machine) error {

@@ -92,6 +92,8 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 		return "destroy-key", ""
 	case w.expiring[k.certs]:
 		return "renew", ""
+	case w.needsCopyOfBackup(v, k):
+		return "copy-local-backup", ""
 	case w.needsAcceptance(v, k):
 		return "accept-key", ""
 	case !k.stays() && holders < len(w.members) && v.reports("deletion_postponed", "token_lost_keys") && k.mayEnd == byPolicy:
