@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // This file records on which nodes a slot of the lost cluster was closed, so that a restore closes it there again.
 
@@ -45,9 +48,12 @@ func (a LostAccess) lastTokens() []LostToken {
 	return a.Tokens
 }
 
-// interimTokens returns the tokens of a slot during an unfinished restore, and the lost ones that are not replaced yet. Each is closed if
-// it is closed now, or if this restore is still to close it.
+// interimTokens returns the admitted tokens of a slot during an unfinished restore, and the lost ones that are not replaced yet. Each is
+// closed if it is closed now, or if this restore is still to close it.
 func (s *State) interimTokens(slot Slot) (tokens []LostToken) {
+	slot.Seats = maps.Clone(slot.Seats)
+	maps.DeleteFunc(slot.Seats, func(_ string, seat Seat) bool { return seat.Waits })
+
 	closed := s.formerlyClosed(slot)
 	for _, node := range sorted(slot.Seats) {
 		t := s.lostTokenOn(slot, node)

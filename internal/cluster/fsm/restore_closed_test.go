@@ -110,3 +110,19 @@ func TestSlotClosedOnOneNodeDuringARestore(t *testing.T) {
 		}
 	}
 }
+
+// A token that waits for admission leaves no vacancy, so no token of the next restore stands for it.
+func TestWaitingTokenHidesNoClosing(t *testing.T) {
+	first := restoredOnNodes(t, withManualToken(manualSlot(t), "node2"), "node8", "node9", "node7")
+	first = deactivatedOn(first, "node9")
+	slot := first.Slots["rootca"]
+	seat := slot.Seats["node7"]
+	seat.Waits = true
+	slot.Seats = with(slot.Seats, "node7", seat)
+	first.Slots = with(first.Slots, "rootca", slot)
+
+	second := restoredOnNodes(t, first, "node5", "node6")
+	if got := second.Reopened("rootca"); !slices.Equal(got, []string{"node6"}) {
+		t.Errorf("the slot is to be closed on %q", got)
+	}
+}
