@@ -172,7 +172,7 @@ func (s *State) logLosses(slot string, m Meta) {
 	var keys []Gone
 	for _, node := range append(s.Slots[slot].changesWith(m.Node), m.Node) {
 		if inv := s.Keys[slot][node]; len(inv.Unlogged) > 0 {
-			keys = append(keys, s.provedLosses(slot, node, m.Time)...)
+			keys = append(keys, s.provedLosses(slot, node)...)
 			inv.Unlogged = nil
 			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 		}
@@ -230,7 +230,7 @@ func (s *State) logLastLosses(before *State, m Meta) {
 			lost := map[string]uint64{}
 			maps.Copy(lost, inv.Lost)
 			open := inv.lossEntries()
-			if keys := before.provedLosses(slot, node, m.Time); len(keys) > 0 {
+			if keys := before.provedLosses(slot, node); len(keys) > 0 {
 				s.record(m, before.lossEntry(slot, node, keys))
 				open = append(open, LastAuditSeq(s))
 				for _, g := range keys {
@@ -245,33 +245,35 @@ func (s *State) logLastLosses(before *State, m Meta) {
 	}
 }
 
-// handOverLosses gives the lost keys of a node that has left a slot to one that changes with it, and that lacks them too. was is the slot
-// before the node left. It returns the audit entries of the losses that the other node now has.
+// handOverLosses gives the lost keys of a node that has left a slot to one that changes with it: the one that lacks most of them too. was is
+// the slot before the node left. It returns the audit entries of the losses that the other node now has.
 func (s *State) handOverLosses(was Slot, node string, lost map[string]uint64) []uint64 {
-	for _, heir := range was.changesWith(node) {
-		inv := s.Keys[was.Label][heir]
-		seat, seated := s.Slots[was.Label].Seats[heir]
-		if !seated || seat.Serial != was.Seats[heir].Serial || len(inv.Lost)+len(lost) > maxKeys {
-			continue
+	var heir string
+	var inherited map[string]uint64
+	for _, other := range was.changesWith(node) {
+		seat, seated := s.Slots[was.Label].Seats[other]
+		lacking := maps.Clone(lost)
+		maps.DeleteFunc(lacking, func(fp string, _ uint64) bool { return s.Keys[was.Label][other].List().Has(fp) })
+		if seated && seat.Serial == was.Seats[other].Serial && len(lacking) > len(inherited) {
+			heir = other
+			inherited = lacking
 		}
-
-		all := maps.Clone(lost)
-		maps.DeleteFunc(all, func(fp string, _ uint64) bool { return inv.List().Has(fp) })
-		maps.Copy(all, inv.Lost)
-		if len(all) == len(inv.Lost) {
-			continue
-		}
-
-		inv.Lost = all
-		s.Keys = with(s.Keys, was.Label, with(s.Keys[was.Label], heir, inv))
-		return inv.lossEntries()
 	}
-	return nil
+
+	inv := s.Keys[was.Label][heir]
+	if heir == "" || len(inv.Lost)+len(inherited) > maxKeys {
+		return nil
+	}
+
+	maps.Copy(inherited, inv.Lost)
+	inv.Lost = inherited
+	s.Keys = with(s.Keys, was.Label, with(s.Keys[was.Label], heir, inv))
+	return inv.lossEntries()
 }
 
 // provedLosses returns the unlogged keys of a token. It leaves out those that may still be there, that their node has destroyed itself, or
 // that another node has logged as deleted.
-func (s *State) provedLosses(slot, node string, now time.Time) (keys []Gone) {
+func (s *State) provedLosses(slot, node string) (keys []Gone) {
 	inv := s.Keys[slot][node]
 	others := s.Slots[slot].changesWith(node)
 	for _, fp := range sorted(inv.Unlogged) {
@@ -284,7 +286,7 @@ func (s *State) provedLosses(slot, node string, now time.Time) (keys []Gone) {
 		}
 	}
 
-	failures := s.failedCreations(slot, node, now)
+	failures := s.failedCreations(slot, node, periodOf(keys).from)
 	successors := inv.successorsIn(periodOf(keys).widened(sameMoment))
 	return slices.DeleteFunc(keys, func(g Gone) bool {
 		if g.Wiped || g.At.IsZero() {
@@ -375,11 +377,12 @@ func nameLikenesses(h Held, verified bool) (list []likeness) {
 	return list
 }
 
-// failedCreations returns when a node has lately failed to create or import a key. It then destroys the key, which it may have reported.
-func (s *State) failedCreations(slot, node string, now time.Time) (list []period) {
+// failedCreations returns when a node has failed to create or import a key, from shortly before a loss. It then destroys the key, which it
+// may have reported.
+func (s *State) failedCreations(slot, node string, loss time.Time) (list []period) {
 	ends := map[string]time.Time{} // by act ID
 	for _, e := range slices.Backward(s.Audit) {
-		if now.Sub(e.Time) > massLossWindow {
+		if loss.IsZero() || loss.Sub(e.Time) > massLossWindow {
 			break
 		}
 		if (e.Act != keyCreate && e.Act != keyImport) || e.Node != node || e.Object != "slot/"+slot {

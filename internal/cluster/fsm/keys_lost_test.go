@@ -124,6 +124,17 @@ func TestLossEndsWithARestore(t *testing.T) {
 	}
 }
 
+// A node dies just after it has undone a creation, and is removed much later.
+func TestUndoneCreationIsNoLossLater(t *testing.T) {
+	creation := &BeginAct{ID: "a", Act: keyCreate, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys}
+	s := play(t, twoTokens(t), step{"node2", anna, creation}, node2Gains(testHeld("new")),
+		step{"node2", anna, &EndAct{ID: "a", Result: Failed}}, node2Loses("new"))
+	s = playLate(t, s, step{"node1", anna, &RemoveNode{Node: "node2"}})
+	if list := hsmEntries(s); len(list) > 0 {
+		t.Errorf("the entries are %+v", list)
+	}
+}
+
 // The node that has logged the loss leaves, and a linked token still lacks the key.
 func TestLossOutlastsItsNode(t *testing.T) {
 	node1Loses := step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-1"}}}
@@ -239,14 +250,14 @@ func TestKeysOfErasedTokenRaiseNoSecondAlert(t *testing.T) {
 // Only one of the nodes that see a token can prove a deletion, and another may report first.
 func TestDeletionOnSharedTokenIsNoLoss(t *testing.T) {
 	s := play(t, zones(t, "k1", "k2"), step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"k1"}}}, deletes("node1", "k1"))
-	if keys := s.provedLosses("zones", "node2", clockOf(s)); len(keys) != 1 {
+	if keys := s.provedLosses("zones", "node2"); len(keys) != 1 {
 		t.Errorf("a token of its own has lost %+v", keys)
 	}
 
 	slot := s.Slots["zones"]
 	slot.Sync.Mode = ByDevice // links the tokens as sharing one does
 	s.Slots = with(s.Slots, "zones", slot)
-	if keys := s.provedLosses("zones", "node2", clockOf(s)); len(keys) != 0 {
+	if keys := s.provedLosses("zones", "node2"); len(keys) != 0 {
 		t.Errorf("a linked token has lost %+v", keys)
 	}
 }
