@@ -92,7 +92,9 @@ func (m *machine) custody() (map[string]string, error) {
 
 	described := map[string]string{}
 	for _, c := range list {
-		described[c.Slot] = fmt.Sprintf("%d of %v", c.Threshold, c.Holders)
+		if len(c.Holders) > 0 { // the list has each token, and only some of a slot's may be shared
+			described[c.Slot] = fmt.Sprintf("%d of %v", c.Threshold, c.Holders)
+		}
 	}
 	return described, err
 }
