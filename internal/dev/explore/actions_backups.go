@@ -255,12 +255,18 @@ func (w *world) awaitBackups() error {
 
 		for _, b := range saved { // the key of a node that is offline seems to be pending, too
 			k := w.find(func(k *key) bool { return k.fingerprint == b.Fingerprint })
-			if b.Cause == "pending" && k != nil && slices.ContainsFunc(w.members, func(m *machine) bool { return w.current(m, k) }) {
+			canBackUp := func(m *machine) bool { return w.current(m, k) && !w.needsOtherCopy(m, k) }
+			if b.Cause == "pending" && k != nil && slices.ContainsFunc(w.members, canBackUp) {
 				return w.broken(backupLate, "%s stays %s", k, b.Status)
 			}
 		}
 		return nil
 	})
+}
+
+// needsOtherCopy reports whether a node's copy of a key is sealed, while a token that has missed the sealing can still back the key up.
+func (w *world) needsOtherCopy(m *machine, k *key) bool {
+	return m.seats[k.slot].seen[k.fingerprint].sealed && w.extractableOnlyWhereClosed(k)
 }
 
 const routineRounds = 4
