@@ -413,6 +413,9 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
 		return again, err
 	}
+	if err := k.numberReports(state, label, reports); err != nil {
+		return again, err
+	}
 
 	for _, r := range reports {
 		if _, err := k.h.Cluster.Apply(ctx, r, k.h.Self()); err != nil {

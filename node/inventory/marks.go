@@ -36,6 +36,10 @@ type mark struct {
 	Next   string   `json:"next,omitempty"` // the label that is being written, and may be on the token already
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
 	Due    bool     `json:"due,omitempty"`  // a change was reported without a new mark, so one must follow
+
+	// Number is higher with each mark. It is at least the index of the state, so that a node that has returned to a snapshot, and is
+	// still catching up, cannot reach the number of a mark that it has forgotten.
+	Number uint64 `json:"number,omitempty"`
 }
 
 // on reports whether a token still has this mark. own is Keyferry's own key on that token.
@@ -340,7 +344,9 @@ var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's
 // begin journals a new mark, and writes it into the label of own. Until finish is called, the token may show either of the two. Only a label
 // that is read back proves that the HSM keeps it.
 func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
+	s := m.h.State()
 	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8)), Due: k.Due}
+	next.Number = max(k.Number, s.Keys[label][m.h.Name()].Mark, s.Index) + 1
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for h := range known.Values() {

@@ -1,7 +1,7 @@
 // This file tells a token that was restored from an old copy from one on which a program has changed names and certificates back. Other
 // nodes must follow the program, but not the old copy. So before it reports a change that an old copy would undo, the node writes a new
 // mark (see marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the
-// others.
+// others. A snapshot of the machine takes the node's record of its last mark back together with the token, so reports carry the mark's number.
 
 package inventory
 
@@ -95,7 +95,7 @@ func anyChanged(found, known map[string]fsm.Held) bool {
 	return false
 }
 
-// checkRollback compares the mark in the last listing with the one that this node has written last.
+// checkRollback compares the mark in the last listing with the one that this node has written last, and that with the one it has reported.
 func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token *hsm.Token) error {
 	w := &s.rollback
 	w.outdated = false
@@ -109,8 +109,22 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 		return err
 	}
 	marked := last.Text != "" && last.Serial == token.Serial
-	w.current = marked && last.on(token, w.own)
-	w.outdated = marked && !w.current
+	forgotten := last.Number < state.Keys[label][k.h.Name()].Mark
+	w.current = marked && !forgotten && last.on(token, w.own)
+	w.outdated = forgotten || (marked && !w.current)
+	return nil
+}
+
+// numberReports gives reports the number of the last mark.
+func (k *Keys) numberReports(state *fsm.State, label string, reports []*fsm.ReportKeys) error {
+	last, err := k.marks.of(label)
+	if err != nil || state.Protocol() < fsm.ProtocolMarks {
+		return err
+	}
+
+	for _, r := range reports {
+		r.Mark = last.Number
+	}
 	return nil
 }
 

@@ -104,6 +104,7 @@ func (w *world) onlyKeysChangedSince(was *snapshot) bool {
 func (w *world) restoreSnapshots(machines ...*machine) error {
 	w.doubt(w.keys...)
 	w.faulted = true
+	follows := len(machines) == 1 && len(w.members) > 1 && w.canRollBackTokens(machines[0]) // the others keep the current names
 	for _, m := range machines {
 		m.kill()
 		w.note("%s: the machine returns to its snapshot", m.name)
@@ -118,7 +119,9 @@ func (w *world) restoreSnapshots(machines ...*machine) error {
 		}
 	}
 
-	w.doubt(w.keys...)
+	if !follows {
+		w.doubt(w.keys...)
+	}
 	for _, m := range machines {
 		if err := w.start(m); err != nil {
 			return err
