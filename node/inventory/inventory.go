@@ -413,7 +413,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
 		return again, err
 	}
-	if err := k.numberReports(state, label, reports); err != nil {
+	if err := k.addRevision(state, label, reports); err != nil {
 		return again, err
 	}
 

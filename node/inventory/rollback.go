@@ -1,7 +1,8 @@
 // This file tells a token that was restored from an old copy from one on which a program has changed names and certificates back. Other
 // nodes must follow the program, but not the old copy. So before it reports a change that an old copy would undo, the node writes a new
 // mark (see marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the
-// others. A snapshot of the machine takes the node's record of its last mark back together with the token, so reports carry the mark's number.
+// others. A snapshot of the machine takes the node's record of its last mark back together with the token, so the node also
+// counts its reports of changes, and compares that revision with the one in the state.
 
 package inventory
 
@@ -22,7 +23,8 @@ import (
 // A rollbackWatch notices that the token of one slot was put back. It is guarded by slotScan.scanMu.
 type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
-	outdated bool              // the token shows another mark than the last one
+	outdated bool              // the token shows another mark than the last one, or the machine has returned to a snapshot
+	revision uint64            // that of this node in the state with which the last scan was compared
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
@@ -95,11 +97,12 @@ func anyChanged(found, known map[string]fsm.Held) bool {
 	return false
 }
 
-// checkRollback compares the mark in the last listing with the one that this node has written last, and that with the one it has reported.
+// checkRollback compares the mark in the last listing with the one that this node has written last, and the node's revision with the state's.
 func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token *hsm.Token) error {
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
+	w.revision = state.Keys[label][k.h.Name()].Revision
 	if w.own.Label == "" || !k.watchesRollback(state, label, token) {
 		return nil
 	}
@@ -109,21 +112,21 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 		return err
 	}
 	marked := last.Text != "" && last.Serial == token.Serial
-	forgotten := last.Number < state.Keys[label][k.h.Name()].Mark
+	forgotten := last.Revision < w.revision
 	w.current = marked && !forgotten && last.on(token, w.own)
 	w.outdated = forgotten || (marked && !w.current)
 	return nil
 }
 
-// numberReports gives reports the number of the last mark.
-func (k *Keys) numberReports(state *fsm.State, label string, reports []*fsm.ReportKeys) error {
+// addRevision gives reports the node's current revision.
+func (k *Keys) addRevision(state *fsm.State, label string, reports []*fsm.ReportKeys) error {
 	last, err := k.marks.of(label)
-	if err != nil || state.Protocol() < fsm.ProtocolMarks {
+	if err != nil || state.Protocol() < fsm.ProtocolRevisions {
 		return err
 	}
 
 	for _, r := range reports {
-		r.Mark = last.Number
+		r.Revision = last.Revision
 	}
 	return nil
 }
@@ -159,8 +162,8 @@ func (w *rollbackWatch) mayRetry(cause error) bool {
 	return w.failures < maxMarkFailures
 }
 
-// markChanges writes a new mark before changes are reported. If the mark came afterwards, a node that stopped in between would not
-// recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
+// markChanges writes a new mark and revision before changes are reported. If they came afterwards, a node that stopped in between would
+// not recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
 func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token, changes map[string]naming) error {
 	w := &s.rollback
 	if len(changes) == 0 || maps.Equal(changes, w.marked) {
@@ -169,6 +172,9 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 	}
 
 	last, err := k.marks.of(label)
+	if err == nil && !w.outdated {
+		err = k.marks.raiseRevision(label, last, max(last.Revision, w.revision)+1)
+	}
 	if err != nil {
 		return err
 	}
@@ -220,6 +226,10 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 	}
 
 	if err := k.marks.setDue(label, last, true); err != nil { // a failed attempt forgets the mark that the old copy lacks
+		return time.Now().Add(scanRetry)
+	}
+
+	if err := k.marks.raiseRevision(label, last, w.revision); err != nil { // the state may have a higher one by now, for the next scan
 		return time.Now().Add(scanRetry)
 	}
 

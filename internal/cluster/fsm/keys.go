@@ -17,7 +17,7 @@ type Inventory struct {
 
 	Incomplete bool `json:"listing_incomplete,omitempty" since:"7"` // the module's searches leave out objects, so the token may have more keys
 
-	Mark uint64 `json:"mark,omitempty" since:"7"` // the highest ReportKeys.Mark so far
+	Revision uint64 `json:"revision,omitempty" since:"7"` // the highest ReportKeys.Revision so far
 
 	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here
 	Released map[string]time.Time `json:"released,omitempty"` // by fingerprint: keys that are not here and may come, by a person's word
@@ -171,12 +171,12 @@ type ReportKeys struct {
 
 	LogLosses bool `json:"log_losses,omitempty" since:"7"` // the token has stopped losing keys, so Inventory.Unlogged gets its audit entry
 
-	// Mark is the number of the node's last mark on the token. A node that later has a lower one was returned to a snapshot.
-	Mark uint64 `json:"mark,omitempty" since:"7"`
+	// Revision rises whenever the node reports new names or certificates. A node that later has a lower one was returned to a snapshot.
+	Revision uint64 `json:"revision,omitempty" since:"7"`
 }
 
-// ProtocolMarks is the first protocol in which nodes report the numbers of their marks.
-const ProtocolMarks = 7
+// ProtocolRevisions is the first protocol in which reports of keys have a revision.
+const ProtocolRevisions = 7
 
 // loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
 func (c *ReportKeys) loses(h Held) bool {
@@ -265,7 +265,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	}
 	s.dropSurvivors(c, &held)
 	held.settleRemovals(c)
-	held.Mark = max(held.Mark, c.Mark)
+	held.Revision = max(held.Revision, c.Revision)
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose
 		held.Incomplete = c.ListingIncomplete
