@@ -24,7 +24,8 @@ import (
 type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
 	outdated bool              // the token shows another mark than the last one, or the machine has returned to a snapshot
-	revision uint64            // that of this node in the state with which the last scan was compared
+	index    uint64            // of the state with which the last scan was compared
+	revision uint64            // of this node in that state
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
@@ -102,6 +103,7 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
+	w.index = state.Index
 	w.revision = state.Keys[label][k.h.Name()].Revision
 	if w.own.Label == "" || !k.watchesRollback(state, label, token) {
 		return nil
@@ -164,6 +166,9 @@ func (w *rollbackWatch) mayRetry(cause error) bool {
 
 // markChanges writes a new mark and revision before changes are reported. If they came afterwards, a node that stopped in between would
 // not recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
+//
+// The revision grows with the index of the state. So a node that is back at a snapshot, and finds a change before it has caught up, stays
+// below the revisions that it has forgotten.
 func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token, changes map[string]naming) error {
 	w := &s.rollback
 	if len(changes) == 0 || maps.Equal(changes, w.marked) {
@@ -173,7 +178,7 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 
 	last, err := k.marks.of(label)
 	if err == nil && !w.outdated {
-		err = k.marks.raiseRevision(label, last, max(last.Revision, w.revision)+1)
+		err = k.marks.raiseRevision(label, last, max(last.Revision, w.revision, w.index)+1)
 	}
 	if err != nil {
 		return err
