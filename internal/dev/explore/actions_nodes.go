@@ -139,6 +139,11 @@ func (w *world) invite(name string) (i invitation, err error) {
 		err := w.changeInto(&i, m, "invite.add", "", "cluster", "invite", name)
 		return i, err
 	}
+
+	var s offlineStatus
+	if err := m.get("/status", &s); err != nil || s.Ceremony != nil {
+		return i, cmp.Or[error](err, refusal("an offline machine invites no node, so it needs no new owner"))
+	}
 	if err := w.revokeMachines(); err != nil {
 		return i, err
 	}
