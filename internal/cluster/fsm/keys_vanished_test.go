@@ -371,6 +371,7 @@ func expectedAll(s *State) {
 	inv.Ending = map[string]time.Time{"key-1": epoch}
 	inv.Kept = map[string]bool{"key-1": true}
 	inv.Incomplete = true
+	inv.Revision = 7
 	inv.Removing = map[string]string{"key-1": "act-1"}
 	s.Approvals = with(s.Approvals, "losing", Approval{ID: "losing", Loss: "0a-1"})
 	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true, Wiped: true})
