@@ -107,8 +107,7 @@ var (
 		Says:   "Node {node} cannot save a snapshot of the cluster's data.",
 		plural: "{nodes} cannot save a snapshot of the cluster's data.",
 		remedy: "No data is lost, but the node needs more and more disk space, and takes longer to start. " +
-			"If the data is too large, remove slots or nodes that are no longer used. Otherwise, check the disk that holds the node's data_dir. " +
-			"The node tries again every few minutes."})
+			"If the data is too large, remove slots or nodes that are no longer used. Otherwise, check the disk that holds the node's data_dir."})
 	clockDiffers = define(Kind{Code: "clock_differs", severity: Warn, Plain: true, link: showNodes, visible: clockComparable,
 		Says:   "The clock of {node} differs from that of another node, or, on an offline machine, is earlier than an entry of the audit log.",
 		plural: "The clocks of {nodes} differ from that of this node.",
