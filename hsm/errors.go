@@ -165,9 +165,6 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
-// RVDeviceError is CKR_DEVICE_ERROR. Transient leaves it out, because modules return it for lasting failures as well as for passing ones.
-const RVDeviceError = 0x30
-
 // Transient reports whether a CK_RV is that of an HSM that is full, absent or logged out.
 func Transient(rv uint) bool {
 	return rv == 0x02 || rv == 0x31 || // CKR_HOST_MEMORY, CKR_DEVICE_MEMORY

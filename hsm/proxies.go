@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/keyferry/keyferry/internal/sys/ckr"
 )
 
 // A module can show tokens of other makers, as OpenSC and p11-kit do. Each such token has a profile of its own.
@@ -13,8 +15,6 @@ const p11Kit = "PKCS#11 Kit"
 
 const proxyAdvice = "A proxy forwards only the mechanisms that it knows: try the HSM's own module."
 
-const rvAlreadyLoggedIn = 0x100
-
 func hasRV(err error, rv uint) bool {
 	e, is := errors.AsType[*Error](err)
 	return is && e.RV == rv
@@ -23,7 +23,7 @@ func hasRV(err error, rv uint) bool {
 // mayBeDisconnected reports whether an error is the one with which p11-kit answers every call after it has lost its connection.
 // Only a new process connects again.
 func (m *Module) mayBeDisconnected(err error) bool {
-	return hasRV(err, RVDeviceError) && m.Profile().proxied
+	return hasRV(err, ckr.DeviceError) && m.Profile().proxied
 }
 
 // trySharingLogin is TryCode for a token whose login holds for the second child, too, as behind the daemon of pkcs11-proxy. A code is

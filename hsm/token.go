@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/ckr"
 )
 
 // Info asks the module who it is and which tokens it shows.
@@ -169,7 +171,7 @@ func (t *Token) TryCode(ctx context.Context, code []byte) error {
 		return t.tryOnCard(ctx, code)
 	}
 	err := t.tryApart(ctx, code)
-	if open, _ := t.Holds(code); open && hasRV(err, rvAlreadyLoggedIn) {
+	if open, _ := t.Holds(code); open && hasRV(err, ckr.UserAlreadyLoggedIn) {
 		return t.trySharingLogin(ctx, code)
 	}
 	return err

@@ -67,7 +67,7 @@ func TestOldCopyOfAPolledTokenFollows(t *testing.T) {
 	nodetest.Settle(t, members...)
 
 	networks[0].Delay(2 * time.Second) // so that the node cannot act between the two changes
-	programs[0].Relabel([]byte(mark[:strings.LastIndex(mark, " ")]), "an earlier mark")
+	programs[0].Relabel([]byte(strings.Fields(mark)[0]), "an earlier mark")
 	programs[0].Relabel(key.ID, "old")
 	networks[0].Delay(0)
 

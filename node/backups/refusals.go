@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/ckr"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -15,7 +16,7 @@ import (
 // also returns the HSM's error.
 func refusal(err error) (*hsm.Error, bool) {
 	e, ofHSM := errors.AsType[*hsm.Error](err)
-	if !ofHSM || hsm.Transient(e.RV) || e.RV == hsm.RVDeviceError {
+	if !ofHSM || hsm.Transient(e.RV) || e.RV == ckr.DeviceError {
 		return nil, false
 	}
 	switch e.Code {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -35,6 +36,8 @@ type Keys struct {
 	Changed func(slot, what string) // called when a user has renamed a key here
 	// Carried returns the purpose that a key had in a history which the node has given up. It may be nil.
 	Carried func(slot, fingerprint string) string
+	// CatchUp waits until the state is current, and reports whether it is. It may be nil if the state is always current.
+	CatchUp func(context.Context) bool
 
 	mu    sync.Mutex
 	scans map[string]*slotScan // by slot label
@@ -410,7 +413,12 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
-	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
+
+	err = k.markChanges(ctx, label, s, token, changesIn(reports, known))
+	if errors.Is(err, errOldState) {
+		return k.report(ctx, label, s, token)
+	}
+	if err != nil {
 		return again, err
 	}
 	if err := k.addRevision(state, label, reports); err != nil {

@@ -37,7 +37,7 @@ type mark struct {
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
 	Due    bool     `json:"due,omitempty"`  // a change was reported without a new mark, so one must follow
 
-	Revision uint64 `json:"revision,omitempty"` // see fsm.ReportKeys; a new mark does not change it
+	order
 }
 
 // on reports whether a token still has this mark. own is Keyferry's own key on that token.
@@ -342,7 +342,8 @@ var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's
 // begin journals a new mark, and writes it into the label of own. Until finish is called, the token may show either of the two. Only a label
 // that is read back proves that the HSM keeps it.
 func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
-	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8)), Due: k.Due, Revision: k.Revision}
+	place := order{Count: max(k.Count, orderOf(own).Count) + 1, Revision: k.Revision}
+	next := mark{Slot: label, Serial: token.Serial, Next: place.newLabel(own), Due: k.Due, order: place}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for h := range known.Values() {
@@ -382,18 +383,6 @@ func (m *marks) setDue(label string, k *markedSlot, due bool) error {
 	next := k.mark
 	next.Slot = label
 	next.Due = due
-	return m.keep(k, next)
-}
-
-// raiseRevision stores the revision of a slot's reports, unless it is that high already.
-func (m *marks) raiseRevision(label string, k *markedSlot, revision uint64) error {
-	if k.Revision >= revision {
-		return nil
-	}
-
-	next := k.mark
-	next.Slot = label
-	next.Revision = revision
 	return m.keep(k, next)
 }
 

@@ -1,8 +1,7 @@
 // This file tells a token that was restored from an old copy from one on which a program has changed names and certificates back. Other
 // nodes must follow the program, but not the old copy. So before it reports a change that an old copy would undo, the node writes a new
 // mark (see marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the
-// others. A snapshot of the machine takes the node's record of its last mark back together with the token, so the node also
-// counts its reports of changes, and compares that revision with the one in the state.
+// others. For snapshots of a whole machine, see revisions.go.
 
 package inventory
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/ckr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -24,8 +24,7 @@ import (
 type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
 	outdated bool              // the token shows another mark than the last one, or the machine has returned to a snapshot
-	index    uint64            // of the state with which the last scan was compared
-	revision uint64            // of this node in that state
+	revision uint64            // of this node in the state with which the last scan was compared
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
@@ -43,12 +42,14 @@ type naming struct {
 func namingOf(h fsm.Held) naming { return naming{h.ID, h.Label, h.Certs, h.Stored} }
 
 // watchesRollback reports whether the marks on this node's token can reveal an old copy that other nodes would follow. They cannot if other
-// nodes write to the same token. A device that copies keys under its own wrapping key restores them one by one, without the mark.
-// words.UnmarkedTokens names the same tokens to people.
+// nodes write to the same token. words.UnmarkedTokens names these tokens, and those of neverMarked, to people.
 func (k *Keys) watchesRollback(state *fsm.State, label string, token *hsm.Token) bool {
 	slot := state.Slots[label]
-	return len(slot.Seats) > 1 && len(coverage.SameTokens(slot)[k.h.Name()]) == 0 && token.Profile().Family == ""
+	return len(slot.Seats) > 1 && len(coverage.SameTokens(slot)[k.h.Name()]) == 0 && !neverMarked(token)
 }
+
+// neverMarked reports whether a device copies keys under its own wrapping key. It restores them one by one, without the mark.
+func neverMarked(token *hsm.Token) bool { return token.Profile().Family != "" }
 
 // confirmMark completes a listing that polls have updated. They compare a few objects at a time, so they may find an old name long before
 // the old mark, or the mark long before the names. So the mark is read again before a change is reported, and all objects are read if it
@@ -103,33 +104,23 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
-	w.index = state.Index
 	w.revision = state.Keys[label][k.h.Name()].Revision
 	if w.own.Label == "" || !k.watchesRollback(state, label, token) {
 		return nil
 	}
 
 	last, err := k.marks.of(label)
-	if err != nil {
-		return err
+	if err == nil {
+		err = k.marks.adoptLater(label, token, last, w.own)
 	}
+	if err != nil {
+		return fmt.Errorf("comparing the token's mark with the last one: %w", err)
+	}
+
 	marked := last.Text != "" && last.Serial == token.Serial
 	forgotten := last.Revision < w.revision
 	w.current = marked && !forgotten && last.on(token, w.own)
 	w.outdated = forgotten || (marked && !w.current)
-	return nil
-}
-
-// addRevision gives reports the node's current revision.
-func (k *Keys) addRevision(state *fsm.State, label string, reports []*fsm.ReportKeys) error {
-	last, err := k.marks.of(label)
-	if err != nil || state.Protocol() < fsm.ProtocolRevisions {
-		return err
-	}
-
-	for _, r := range reports {
-		r.Revision = last.Revision
-	}
 	return nil
 }
 
@@ -156,7 +147,7 @@ const maxMarkFailures = 3
 // mayRetry counts a failure of the module, and reports whether the mark is worth another attempt. A refusal of the label is not.
 func (w *rollbackWatch) mayRetry(cause error) bool {
 	e, ofHSM := errors.AsType[*hsm.Error](cause)
-	if !tokens.Interrupted(cause) && (!ofHSM || e.RV != hsm.RVDeviceError) {
+	if !tokens.Interrupted(cause) && (!ofHSM || e.RV != ckr.DeviceError) {
 		return false
 	}
 
@@ -166,19 +157,16 @@ func (w *rollbackWatch) mayRetry(cause error) bool {
 
 // markChanges writes a new mark and revision before changes are reported. If they came afterwards, a node that stopped in between would
 // not recognize a copy from before the changes. A mark that cannot be written now is left to markLate.
-//
-// The revision grows with the index of the state. So a node that is back at a snapshot, and finds a change before it has caught up, stays
-// below the revisions that it has forgotten.
 func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token *hsm.Token, changes map[string]naming) error {
 	w := &s.rollback
-	if len(changes) == 0 || maps.Equal(changes, w.marked) {
+	if len(changes) == 0 || neverMarked(token) || maps.Equal(changes, w.marked) {
 		w.marked = changes
 		return nil
 	}
 
 	last, err := k.marks.of(label)
 	if err == nil && !w.outdated {
-		err = k.marks.raiseRevision(label, last, max(last.Revision, w.revision, w.index)+1)
+		err = k.raiseRevision(ctx, label, last, w.revision)
 	}
 	if err != nil {
 		return err
@@ -234,8 +222,10 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return time.Now().Add(scanRetry)
 	}
 
-	if err := k.marks.raiseRevision(label, last, w.revision); err != nil { // the state may have a higher one by now, for the next scan
-		return time.Now().Add(scanRetry)
+	if last.Revision < w.revision {
+		if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
+			return time.Now().Add(scanRetry)
+		}
 	}
 
 	w.outdated = false

@@ -21,7 +21,6 @@ var allowed = map[string]string{
 	"hsm.HoldCertificates": nameOfTest,
 	"hsm.WithoutOptional":  nameOfTest,
 	"hsm.InNetHSM":         "a further value of the released type Creation",
-	"hsm.RVDeviceError":    "it is the one return value that the released function Transient leaves to its callers",
 	"hsm.OpRecheck":        "the operations of the worker are one released list",
 	"hsm.OpTestProgress":   "the operations of the worker are one released list",
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/ckr"
 )
 
 // ErrNoRelay means that the admin token refuses to rewrap package keys.
@@ -89,16 +90,15 @@ func tryRelay(ctx context.Context, admin func() (*hsm.Token, error), transport [
 	return err
 }
 
-// The errors that modules return for RSA-OAEP with an unsupported hash.
-const (
-	argumentsBad     = 0x07 // CKR_ARGUMENTS_BAD
-	parameterInvalid = 0x71 // CKR_MECHANISM_PARAM_INVALID
-)
-
 // wrapRelayError adds ErrNoRelay to the error of an admin token that refuses RSA, as opposed to one that has failed.
 func wrapRelayError(scheme string, err error) error {
 	e, ok := errors.AsType[*hsm.Error](err)
-	if ok && scheme == hsm.SchemeRSA && (e.Code == hsm.Unsupported || e.Code == hsm.BadWrapped || e.RV == argumentsBad || e.RV == parameterInvalid) {
+	if !ok || scheme != hsm.SchemeRSA {
+		return err
+	}
+
+	lacksHash := e.RV == ckr.ArgumentsBad || e.RV == ckr.MechanismParamInvalid
+	if lacksHash || e.Code == hsm.Unsupported || e.Code == hsm.BadWrapped {
 		return fmt.Errorf("%w (%w)", ErrNoRelay, err)
 	}
 	return err
