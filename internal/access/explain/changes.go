@@ -90,7 +90,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 	return sh
 }
 
-// admitted returns the accounts that gain access because a slot no longer has a list of accounts. That change itself names nobody.
+// admitted returns the accounts and API tokens that gain access because a slot no longer has a list of accounts. That change itself names nobody.
 func admitted(s *fsm.State, changes []access.Change) (gains []access.Change) {
 	for _, c := range changes {
 		if c.Way != access.Accounts || c.From != "" || !slices.Contains(c.Members, access.All) {

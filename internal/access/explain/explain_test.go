@@ -489,6 +489,7 @@ func TestEndOfAListNamesTheAccounts(t *testing.T) {
 	s := world(1)
 	addAccount(s, "barred", fsm.CryptoOfficer)
 	addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
+	edit(s.Accounts, "barred", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}} })
 	edit(s.Slots, "ca", func(slot *fsm.Slot) {
 		slot.Partition = fsm.Partition{Version: 1, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 	})
@@ -500,7 +501,9 @@ func TestEndOfAListNamesTheAccounts(t *testing.T) {
 			who = append(who, line.Who)
 		}
 	}
-	if got := strings.Join(who, "; "); got != "Accounts: all; As crypto officer: barred" {
-		t.Errorf("got %q", got)
+
+	want := "Accounts: all; As crypto officer: barred; With an API token, as crypto officer: deploy.00000000 (of barred, until 2030-01-02)"
+	if got := strings.Join(who, "; "); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -110,6 +110,12 @@ func (g accessInputs) accountGrants(slot Slot) (grants []access.Grant) {
 	return grants
 }
 
+// BarredAccounts returns the grants of the crypto officers whom only a slot's list of accounts keeps out, and those of their API tokens.
+func (s *State) BarredAccounts(label string) []access.Grant {
+	grants := inSlot(label, s.accessInputs().accountGrants(s.Slots[label]))
+	return slices.DeleteFunc(grants, func(g access.Grant) bool { return !g.Barred })
+}
+
 // orAll returns names sorted, or access.All if there are none.
 func orAll(names []string) []string {
 	if len(names) == 0 {

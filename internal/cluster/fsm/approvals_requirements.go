@@ -50,12 +50,6 @@ func (s *State) BarredChanges(a Approval) []access.Change {
 	return slices.DeleteFunc(s.addedAccess(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
 }
 
-// BarredAccounts returns the grants of the crypto officers whom only a slot's list of accounts keeps out.
-func (s *State) BarredAccounts(label string) []access.Grant {
-	grants := inSlot(label, s.accessInputs().accountGrants(s.Slots[label]))
-	return slices.DeleteFunc(grants, func(g access.Grant) bool { return !g.Barred || g.Way != access.Role })
-}
-
 // OriginsOf returns the labels of the current origins of a request's keys. Approval.From has the origins at the time of the request.
 func (s *State) OriginsOf(a Approval) []string { return labels(s.originsOf(a.Asks())) }
 
