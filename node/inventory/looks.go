@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -22,6 +23,12 @@ type reportSettings struct {
 	policy   uint64 // version of the slot's synchronization policy
 	kept     int    // number of keys that the node has to report again
 	shared   int    // see sharedKeys
+	removals int    // see endedRemovals; the act may have run on another node
+}
+
+func (k *Keys) reportSettingsOf(state *fsm.State, label string) reportSettings {
+	return reportSettings{protocol: state.Protocol(), policy: state.Slots[label].Sync.Version, kept: len(state.Keys[label][k.h.Name()].Kept),
+		shared: k.sharedKeys(state, label), removals: len(k.endedRemovals(state, label))}
 }
 
 // Watch scans each open slot of this node in its own goroutine, so that a slow module delays no other.
@@ -42,7 +49,7 @@ func (k *Keys) Watch(ctx context.Context) {
 			s.followed = true
 			k.mu.Unlock()
 			before := known[label]
-			known[label] = reportSettings{state.Protocol(), state.Slots[label].Sync.Version, len(state.Keys[label][k.h.Name()].Kept), k.sharedKeys(state, label)}
+			known[label] = k.reportSettingsOf(state, label)
 			switch {
 			case begin:
 				followers.Go(func() { k.scanLoop(ctx, label, s) })

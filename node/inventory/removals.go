@@ -13,12 +13,20 @@ import (
 // unsettledRemovals returns the IDs of the removing acts that have ended and may have left their key on the token, by the key's
 // fingerprint.
 func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
-	state := k.h.State()
-	acts := maps.Clone(state.Keys[label][k.h.Name()].Removing)
-	maps.DeleteFunc(acts, func(fp, id string) bool {
-		_, running := state.Acts[id]
+	acts := k.endedRemovals(k.h.State(), label)
+	maps.DeleteFunc(acts, func(fp, _ string) bool {
 		_, there := s.held[fp]
-		return running || (!there && s.held != nil)
+		return !there && s.held != nil
+	})
+	return acts
+}
+
+// endedRemovals is like unsettledRemovals, but includes the keys that the last scan has not found.
+func (k *Keys) endedRemovals(state *fsm.State, label string) map[string]string {
+	acts := state.Keys[label][k.h.Name()].UnsettledRemovals()
+	maps.DeleteFunc(acts, func(_, id string) bool {
+		_, running := state.Acts[id]
+		return running
 	})
 	return acts
 }

@@ -40,6 +40,8 @@ type Inventory struct {
 
 	Removing map[string]string `json:"removing,omitempty" since:"6"` // by fingerprint: IDs of acts that remove the key; see loss_removals.go
 
+	RemovingAlike map[string]string `json:"removing_alike,omitempty" since:"7"` // likewise, for acts on a token that may be this one; see expectRemoval
+
 	Kept map[string]bool `json:"kept,omitempty" since:"5"` // by fingerprint: keys that were to stay, and that the node has not reported since; see keepCopies
 
 	Unlogged map[string]bool   `json:"unlogged,omitempty" since:"7"` // by fingerprint: keys that are gone without an order, and not yet in the audit log
@@ -162,7 +164,7 @@ type ReportKeys struct {
 
 	Identified []string `json:"identified,omitempty" since:"4"` // of Remove: keys that were listed by their names, and are still there under their own fingerprints
 
-	Survived []string `json:"survived,omitempty" since:"6"` // IDs of ended acts in Inventory.Removing whose key is still there
+	Survived []string `json:"survived,omitempty" since:"6"` // IDs of ended acts in Inventory.UnsettledRemovals whose key is still there
 
 	Wiped    []string `json:"wiped,omitempty" since:"7"`     // of Remove: keys that went with the whole content of the token
 	OfDevice []string `json:"of_device,omitempty" since:"7"` // of Remove: keys of the device itself, which earlier programs have listed

@@ -15,20 +15,15 @@ const protocolOwnRemovals = 7
 // removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
 const removalLife = 10 * time.Minute
 
-// removalCovers reports whether a person who has removed a key on a node, some time ago, has also decided about the copy that v has lost.
-// A lookalike may be another token, so the decision includes it only if the key goes there at about the same time.
-func (s *State) removalCovers(node string, ago time.Duration, v Vanished) bool {
-	if s.Protocol() < protocolOwnRemovals || node == v.Node {
-		return true
-	}
-
-	slot := s.Slots[v.Slot]
-	return slices.Contains(slot.changesWith(node), v.Node) || (ago < removalLife && slices.Contains(slot.Lookalikes()[node], v.Node))
+// removalCovers reports whether a person who has removed a key on a node has also decided about the copy that v has lost.
+func (s *State) removalCovers(node string, v Vanished) bool {
+	return s.Protocol() < protocolOwnRemovals || node == v.Node || slices.Contains(s.Slots[v.Slot].changesWith(node), v.Node)
 }
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
 // because the node reports the removal only after the act, when it is sure that the key is gone. It also goes to the nodes that are
-// removing the key already, because any of them may be the last to report.
+// removing the key already, because any of them may be the last to report, and to the nodes that may see the same token. Their next
+// listing shows whether they do.
 func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	keys := c.Keys.Items()
 	if !c.Last || len(keys) != 1 || (c.Act != keyRemoveHere && c.Act != keyRename) || !s.Keys[c.Slot][m.Node].List().Has(keys[0].Fingerprint) {
@@ -36,8 +31,12 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	}
 
 	fp := keys[0].Fingerprint
+	alike := s.Slots[c.Slot].Lookalikes()[m.Node]
 	for _, node := range sorted(s.Keys[c.Slot]) {
 		inv := s.Keys[c.Slot][node]
+		if slices.Contains(alike, node) && inv.List().Has(fp) && s.Protocol() >= protocolLookalikes {
+			inv.RemovingAlike = with(inv.RemovingAlike, fp, c.ID)
+		}
 		if node != m.Node && !s.isUnsettled(inv, fp) {
 			continue
 		}
@@ -54,7 +53,7 @@ func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
 		return
 	}
 
-	for fp, act := range held.Removing {
+	for fp, act := range held.UnsettledRemovals() {
 		if slices.Contains(c.Survived, act) {
 			held.Ending = orNil(without(held.Ending, fp))
 		}
@@ -72,7 +71,7 @@ func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
 	return now.Before(until) || (expected && s.isUnsettled(*i, fp))
 }
 
-// isUnsettled reports whether a node has begun to remove a key, and has not reported the result. What expectRemoval has noted lasts that long.
+// isUnsettled reports whether an act may have removed a key, and the node has not reported the result. What expectRemoval has noted lasts that long.
 func (s *State) isUnsettled(i Inventory, fp string) bool {
-	return i.Removing[fp] != "" && s.Protocol() >= protocolOwnRemovals
+	return (i.Removing[fp] != "" || i.RemovingAlike[fp] != "") && s.Protocol() >= protocolOwnRemovals
 }

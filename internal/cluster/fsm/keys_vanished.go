@@ -175,7 +175,7 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 		s.logLastLosses(before, m)
 	}
 
-	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(before, v, m.Time) }), m)
+	s.recordVanished(before, slices.DeleteFunc(gone, func(v Vanished) bool { return s.accountsFor(before, v) }), m)
 	s.trackCertificates(before, cmd, m)
 }
 
@@ -247,7 +247,7 @@ func (s *State) goneEarlier() (gone []Vanished) {
 }
 
 // accountsFor reports whether a key has not vanished: it is on a token, has a destruction order, or a person has removed its last copy.
-func (s *State) accountsFor(before *State, v Vanished, now time.Time) bool {
+func (s *State) accountsFor(before *State, v Vanished) bool {
 	fp := v.Key.Fingerprint
 	_, ordered := s.Destruction(v.Slot, fp)
 	if ordered {
@@ -257,7 +257,7 @@ func (s *State) accountsFor(before *State, v Vanished, now time.Time) bool {
 	for node, inv := range s.Keys[v.Slot] {
 		g := inv.Gone[fp]
 		decided := g.Confirmed && !g.At.Before(v.Key.Since) // a removal before the key came back does not count
-		if inv.List().Has(fp) || (decided && before.removalCovers(node, now.Sub(g.At), v)) {
+		if inv.List().Has(fp) || (decided && before.removalCovers(node, v)) {
 			return true
 		}
 	}

@@ -100,6 +100,7 @@ func TestLastCopyBesideAnother(t *testing.T) {
 		cause string // empty: it has not vanished
 	}{
 		"the token may be the same":    {slices.Concat(alike, besideOffline, []step{reportsGone("node2")}), ""},
+		"the token is another one":     {slices.Concat(alike, besideOffline, []step{survives("node2", "last-node1"), reportsGone("node2")}), VanishedDeleted},
 		"the offline copy stays":       {besideOffline, ""},
 		"the offline copy is deleted":  {slices.Concat(besideOffline, []step{reportsGone("node2")}), VanishedDeleted},
 		"the offline node is removed":  {slices.Concat(besideOffline, []step{{"node1", anna, &RemoveNode{Node: "node2"}}}), VanishedWithNode},
@@ -118,8 +119,8 @@ func TestLastCopyBesideAnother(t *testing.T) {
 
 	s := playLosing(t, twoCopies(t), slices.Concat(alike, besideOffline)...)
 	s = playLate(t, s, reportsGone("node2"))
-	if v, _ := s.VanishedKey("payments", "root"); v.Cause != VanishedDeleted {
-		t.Errorf("a token with the same serial number loses the key much later: cause %q", v.Cause)
+	if v, _ := s.VanishedKey("payments", "root"); v.Cause != "" {
+		t.Errorf("a token with the same serial number is first read much later: cause %q", v.Cause)
 	}
 
 	unreported := playLosing(t, twoCopies(t), append(together, reportsGone("node1"))...)
@@ -372,6 +373,7 @@ func expectedAll(s *State) {
 	inv.Kept = map[string]bool{"key-1": true}
 	inv.Incomplete = true
 	inv.Revision = 7
+	inv.RemovingAlike = map[string]string{"root": "act"}
 	inv.Removing = map[string]string{"key-1": "act-1"}
 	s.Approvals = with(s.Approvals, "losing", Approval{ID: "losing", Loss: "0a-1"})
 	inv.Gone = with(inv.Gone, "key-0", Gone{Key: testHeld("key-0"), Confirmed: true, Wiped: true})

@@ -31,9 +31,23 @@ func (s *State) markRemoval(c *BeginAct, node string) (listed bool) {
 
 // settleRemovals forgets the removals whose result a node has reported: the key is gone, or it has survived the act.
 func (i *Inventory) settleRemovals(c *ReportKeys) {
-	rest := maps.Clone(i.Removing)
-	maps.DeleteFunc(rest, func(fp, act string) bool { return slices.Contains(c.Remove, fp) || slices.Contains(c.Survived, act) })
-	i.Removing = orNil(rest)
+	open := func(acts map[string]string) map[string]string {
+		rest := maps.Clone(acts)
+		maps.DeleteFunc(rest, func(fp, act string) bool { return slices.Contains(c.Remove, fp) || slices.Contains(c.Survived, act) })
+		return orNil(rest)
+	}
+
+	i.Removing = open(i.Removing)
+	i.RemovingAlike = open(i.RemovingAlike)
+}
+
+// UnsettledRemovals returns, by fingerprint, the IDs of the acts that may have removed a key from the token, and whose result the node has
+// not reported. The caller may change the map.
+func (i Inventory) UnsettledRemovals() map[string]string {
+	acts := map[string]string{}
+	maps.Copy(acts, i.RemovingAlike)
+	maps.Copy(acts, i.Removing)
+	return acts
 }
 
 // lossRules says which losses an act that removes a slot or a key names by its list of keys.
