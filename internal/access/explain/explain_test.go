@@ -489,7 +489,9 @@ func TestEndOfAListNamesTheAccounts(t *testing.T) {
 	s := world(1)
 	addAccount(s, "barred", fsm.CryptoOfficer)
 	addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
-	edit(s.Accounts, "barred", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}} })
+	edit(s.Accounts, "barred", func(a *fsm.Account) {
+		a.APITokens = []fsm.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}}
+	})
 	edit(s.Slots, "ca", func(slot *fsm.Slot) {
 		slot.Partition = fsm.Partition{Version: 1, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
 	})
