@@ -114,6 +114,29 @@ func TestChangesAfterASnapshotWithoutMajority(t *testing.T) {
 	c.expect(t, "new")
 }
 
+// A key leaves the token of node1, and returns under another name. The snapshot still has it under the old one.
+func TestSnapshotFromBeforeAKeyReturned(t *testing.T) {
+	t.Parallel()
+	c := newSnapshotCluster(t)
+	second := c.members[1]
+	err := errors.Join(c.members[0].Keys.RemoveHere(t.Context(), console, "zones", c.fp, "old", false),
+		second.Keys.Rename(t.Context(), console, "zones", c.fp, inventory.NewNames{Label: "new"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	nodetest.Eventually(t, "node3 has the new name", func() bool { return c.state().Keys["zones"]["node3"].List().Get(c.fp).Label == "new" })
+	if err := second.Keys.Restore(t.Context(), console, "zones", "node1", []string{c.fp}); err != nil {
+		t.Fatal(err)
+	}
+	c.expect(t, "new")
+
+	stopAll(c.members[0])
+	c.rollBack()
+	c.start(t, c.members[:1])
+	c.expect(t, "new")
+}
+
 // Only the data directory returns to a snapshot, as with a network HSM. What a program has changed meanwhile is followed.
 func TestSnapshotWithoutTheToken(t *testing.T) {
 	t.Parallel()

@@ -207,7 +207,6 @@ func (m *Member) createKeyParts() {
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
 	m.Keys.Carried = m.Slots.CarriedPurpose
-	m.Keys.CatchUp = m.CatchUp
 
 	current := n.currentConfig()
 	m.Readers = cardworker.New(m.cardConfig(current))

@@ -36,8 +36,6 @@ type Keys struct {
 	Changed func(slot, what string) // called when a user has renamed a key here
 	// Carried returns the purpose that a key had in a history which the node has given up. It may be nil.
 	Carried func(slot, fingerprint string) string
-	// CatchUp waits until the state is current, and reports whether it is. It may be nil if the state is always current.
-	CatchUp func(context.Context) bool
 
 	mu    sync.Mutex
 	scans map[string]*slotScan // by slot label
@@ -360,13 +358,23 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 }
 
 // report sends the cluster the differences from its record of this node, and returns the latest time for the next scan.
-func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time, err error) {
+func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm.Token) (time.Time, error) {
+	for {
+		again, err := k.reportOnce(ctx, label, s, token)
+		if !errors.Is(err, errOldState) {
+			return again, err
+		}
+	}
+}
+
+// reportOnce makes one attempt at report.
+func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time, err error) {
 	state := k.h.State()
 	now := time.Now()
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
 		return now.Add(scanRetry), nil // the seat is not known yet
 	}
-	if err := cmp.Or(k.loadChanges(label, s), k.checkRollback(state, label, s, token)); err != nil {
+	if err := cmp.Or(k.loadChanges(label, s), k.checkRollback(ctx, state, label, s, token)); err != nil {
 		return again, err
 	}
 
@@ -413,12 +421,7 @@ func (k *Keys) report(ctx context.Context, label string, s *slotScan, token *hsm
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
-
-	err = k.markChanges(ctx, label, s, token, changesIn(reports, known))
-	if errors.Is(err, errOldState) {
-		return k.report(ctx, label, s, token)
-	}
-	if err != nil {
+	if err := k.markChanges(ctx, label, s, token, changesIn(state, reports, known)); err != nil {
 		return again, err
 	}
 	if err := k.addRevision(state, label, reports); err != nil {

@@ -115,7 +115,9 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 
 	same := coverage.SameTokens(s.Slots[slot])
 	offline := coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
+	lookalikes := s.Slots[slot].Lookalikes()[k.h.Name()]
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
+	others = slices.DeleteFunc(others, func(other string) bool { return slices.Contains(lookalikes, other) })
 	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
@@ -127,7 +129,7 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		remove.Detail += ", the last copy"
 		remove.Last = true
 		u.Unless(last, "last", fmt.Sprintf("%s. Once removed, it %s",
-			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline), catalog.FallbackOf(s, slot, fingerprint).Words()))
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline, lookalikes), catalog.FallbackOf(s, slot, fingerprint).Words()))
 	}
 
 	if !last {
@@ -179,7 +181,7 @@ func (k *Keys) noteDestroyed(slot string, results map[string]hsm.Changed) {
 }
 
 // onlyHere says why the key on a node is its last copy.
-func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerprint string, offline []string) string {
+func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerprint string, offline, lookalikes []string) string {
 	alike := slices.DeleteFunc(same.Without(node, slices.Sorted(maps.Keys(held))), func(other string) bool {
 		has := held[other].List().Has(fingerprint)
 		return !has || other == node
@@ -197,6 +199,8 @@ func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerp
 			alike[i] = "the key is being removed from " + other
 		case slices.Contains(offline, other):
 			alike[i] = other + " is offline"
+		case slices.Contains(lookalikes, other):
+			alike[i] = "the token of " + other + " has the same serial number and may be the same token"
 		default:
 			alike[i] = "the token of " + other + " cannot be used"
 		}

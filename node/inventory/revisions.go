@@ -1,12 +1,12 @@
 // This file notices that the machine has returned to a snapshot, which takes the token back together with the node's record of its last
-// mark. The node counts its reports of changes, and compares that revision with the one in the state. Marks contain the revision too, so a
-// token that was not in the snapshot shows that it is current.
+// mark. The node raises a revision with each report of changes, and compares it with the one in the state. Marks contain the revision
+// too, so a token that was not in the snapshot shows that it is current.
 
 package inventory
 
 import (
-	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -23,7 +23,7 @@ type order struct {
 
 // newLabel returns a new mark with this order, as a label for Keyferry's own key.
 func (o order) newLabel(own hsm.Key) string {
-	return fmt.Sprintf("%s %x %d %d", own.ID, random(8), o.Count, o.Revision)
+	return fmt.Sprintf("%s %x %x %x", own.ID, random(4), o.Count, o.Revision)
 }
 
 // orderOf returns the order of the mark in the label of Keyferry's own key. It is zero for the marks of earlier programs.
@@ -31,41 +31,64 @@ func orderOf(own hsm.Key) order {
 	text := strings.TrimPrefix(own.Label, string(own.ID))
 	var nonce []byte
 	var o order
-	if _, err := fmt.Sscanf(text, " %x %d %d", &nonce, &o.Count, &o.Revision); err != nil {
+	if _, err := fmt.Sscanf(text, " %x %x %x", &nonce, &o.Count, &o.Revision); err != nil {
 		return order{}
 	}
 	return o
 }
 
-// after reports whether a mark was written after another. A higher count with a lower revision is from a history that a snapshot has ended.
-func (o order) after(other order) bool { return o.Count > other.Count && o.Revision >= other.Revision }
+// after reports whether a mark is later than last, and has all changes up to the revision in the state. A higher revision alone proves
+// nothing, because it may be from a history that a snapshot of all machines has ended.
+func (o order) after(last order, reported uint64) bool {
+	return o.Revision == max(last.Revision, reported) && (o.Revision > last.Revision || o.Count > last.Count)
+}
 
 // adoptLater takes the mark on a token as the last one, if the node has forgotten that it wrote it. The keys that the mark covers are lost
 // with the record, so no deletion is followed until the next mark.
-func (m *marks) adoptLater(label string, token *hsm.Token, last *markedSlot, own hsm.Key) error {
-	shown := orderOf(own)
-	if !shown.after(last.order) {
+func (k *Keys) adoptLater(ctx context.Context, label string, token *hsm.Token, last *markedSlot, w *rollbackWatch) error {
+	shown := orderOf(w.own)
+	if shown.Revision > max(last.Revision, w.revision) && w.foreign != w.own.Label {
+		if err := k.catchUp(ctx, label, w.revision); err != nil { // the state may have been in the snapshot too
+			return err
+		}
+
+		w.foreign = w.own.Label
+		return k.marks.setDue(label, last, true)
+	}
+	if !shown.after(last.order, w.revision) {
 		return nil
 	}
-	return m.keep(last, mark{Slot: label, Serial: token.Serial, Text: own.Label, Due: last.Due, order: shown})
+	return k.marks.keep(last, mark{Slot: label, Serial: token.Serial, Text: w.own.Label, Due: last.Due, order: shown})
 }
 
 // errOldState means that a scan must be compared again, with the current state.
 var errOldState = errors.New("the state had an earlier revision of this node's keys")
 
-// raiseRevision stores a revision above all that this node has reported. compared is the revision in the state with which the scan was
-// compared. The node first catches up: after a snapshot, it could otherwise reach a revision that it has forgotten, and never notice.
-func (k *Keys) raiseRevision(ctx context.Context, label string, last *markedSlot, compared uint64) error {
-	if k.CatchUp != nil && !k.CatchUp(ctx) {
-		return cmp.Or[error](ctx.Err(), fsm.Errorf(fsm.NoLeader, "new names and certificates of keys cannot be reported, because no leader of the cluster answers"))
+// catchUp waits until the state has all earlier reports of this node. It returns errOldState unless their revision is the one with which
+// the scan was compared. An empty report serves for that: it waits for a leader, and fails, as the real one would.
+func (k *Keys) catchUp(ctx context.Context, label string, compared uint64) error {
+	if err := k.h.Apply(ctx, &fsm.ReportKeys{Slot: label}, k.h.Self()); err != nil {
+		return err
 	}
 	if k.h.State().Keys[label][k.h.Name()].Revision != compared {
 		return errOldState
 	}
+	return nil
+}
+
+// maxRevisionStep bounds the random step from one revision to the next. Two histories thus do not have the same revision.
+const maxRevisionStep = 1 << 30
+
+// raiseRevision stores a revision above all that this node has reported. It catches up first: after a snapshot, the node could otherwise
+// pass a revision that it has forgotten, and never notice. For compared, see catchUp.
+func (k *Keys) raiseRevision(ctx context.Context, label string, last *markedSlot, compared uint64) error {
+	if err := k.catchUp(ctx, label, compared); err != nil {
+		return err
+	}
 
 	next := last.mark
 	next.Slot = label
-	next.Revision = max(last.Revision, compared) + 1
+	next.Revision = max(last.Revision, compared) + 1 + binary.BigEndian.Uint64(random(8))%maxRevisionStep
 	return k.marks.keep(last, next)
 }
 

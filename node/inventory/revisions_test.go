@@ -26,15 +26,22 @@ func TestOrderOfAMark(t *testing.T) {
 
 func TestLaterMark(t *testing.T) {
 	last := order{Count: 5, Revision: 2}
-	for shown, want := range map[order]bool{
-		{Count: 6, Revision: 2}: true,
-		{Count: 9, Revision: 4}: true,
-		{Count: 5, Revision: 2}: false,
-		{Count: 4, Revision: 2}: false,
-		{Count: 9, Revision: 1}: false,
+	for name, c := range map[string]struct {
+		shown    order
+		reported uint64
+		later    bool
+	}{
+		"for new keys":                {order{6, 2}, 2, true},
+		"for a reported change":       {order{9, 4}, 4, true},
+		"after an earlier snapshot":   {order{3, 4}, 4, true},
+		"the last one":                {order{5, 2}, 2, false},
+		"an earlier one":              {order{4, 2}, 2, false},
+		"before the reported change":  {order{9, 3}, 4, false},
+		"of a lost history, and low":  {order{9, 1}, 2, false},
+		"of a lost history, and high": {order{9, 7}, 2, false},
 	} {
-		if shown.after(last) != want {
-			t.Errorf("%+v is after %+v: %t", shown, last, !want)
+		if c.shown.after(last, c.reported) != c.later {
+			t.Errorf("a mark %s counts as later: %t", name, !c.later)
 		}
 	}
 }

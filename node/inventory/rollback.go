@@ -1,6 +1,6 @@
 // This file tells a token that was restored from an old copy from one on which a program has changed names and certificates back. Other
 // nodes must follow the program, but not the old copy. So before it reports a change that an old copy would undo, the node writes a new
-// mark (see marks.go). A token that shows another mark than the last one was put back: its differences are no changes, and it follows the
+// mark (see marks.go). A token that shows an earlier or unknown mark was put back: its differences are no changes, and it follows the
 // others. For snapshots of a whole machine, see revisions.go.
 
 package inventory
@@ -23,12 +23,13 @@ import (
 // A rollbackWatch notices that the token of one slot was put back. It is guarded by slotScan.scanMu.
 type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
-	outdated bool              // the token shows another mark than the last one, or the machine has returned to a snapshot
+	outdated bool              // the token shows an earlier or unknown mark, or the machine has returned to a snapshot
 	revision uint64            // of this node in the state with which the last scan was compared
 	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
+	foreign  string            // the mark whose revision the current state lacks; see adoptLater
 }
 
 // A naming is what an old copy would take back of a key.
@@ -100,7 +101,7 @@ func anyChanged(found, known map[string]fsm.Held) bool {
 }
 
 // checkRollback compares the mark in the last listing with the one that this node has written last, and the node's revision with the state's.
-func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token *hsm.Token) error {
+func (k *Keys) checkRollback(ctx context.Context, state *fsm.State, label string, s *slotScan, token *hsm.Token) error {
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
@@ -111,7 +112,7 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 
 	last, err := k.marks.of(label)
 	if err == nil {
-		err = k.marks.adoptLater(label, token, last, w.own)
+		err = k.adoptLater(ctx, label, token, last, w)
 	}
 	if err != nil {
 		return fmt.Errorf("comparing the token's mark with the last one: %w", err)
@@ -125,10 +126,17 @@ func (k *Keys) checkRollback(state *fsm.State, label string, s *slotScan, token 
 }
 
 // changesIn returns the changes in reports that other nodes would take back with an old copy: a new name, or another certificate.
-// The loss of a first certificate is only a deletion, which they do not follow without proof.
-func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
+// A removal counts too, because the key may return under another name. The loss of a first certificate is only a deletion, which they do
+// not follow without proof.
+func changesIn(state *fsm.State, reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
 	changes := map[string]naming{}
 	for _, r := range reports {
+		for _, fp := range r.Remove {
+			if _, destroyed := state.Destruction(r.Slot, fp); !destroyed {
+				changes[fp] = naming{}
+			}
+		}
+
 		for _, h := range r.Put {
 			was, listed := known[h.Fingerprint]
 			renamed := h.ID != was.ID || h.Label != was.Label

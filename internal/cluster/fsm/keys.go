@@ -173,7 +173,7 @@ type ReportKeys struct {
 
 	LogLosses bool `json:"log_losses,omitempty" since:"7"` // the token has stopped losing keys, so Inventory.Unlogged gets its audit entry
 
-	// Revision rises whenever the node reports new names or certificates. A node that later has a lower one was returned to a snapshot.
+	// Revision rises with the changes that an old copy of the token would undo. A node that later has a lower one was returned to a snapshot.
 	Revision uint64 `json:"revision,omitempty" since:"7"`
 }
 
@@ -265,8 +265,8 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		s.trackLosses(c, s.Keys[c.Slot][m.Node], &held, m)
 		held.forgetKept(c)
 	}
-	s.dropSurvivors(c, &held)
 	held.settleRemovals(c)
+	s.dropSurvivors(c, s.Keys[c.Slot][m.Node], &held)
 	held.Revision = max(held.Revision, c.Revision)
 	if c.Complete {
 		held.Reported, held.Loose = m.Time, c.Loose

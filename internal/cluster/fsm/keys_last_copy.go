@@ -48,13 +48,14 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 }
 
 // dropSurvivors drops what expectRemoval has noted for the keys that have survived their removal, so that their later loss is noticed.
-func (s *State) dropSurvivors(c *ReportKeys, held *Inventory) {
+// before is the inventory without the report. The note stays while another act may still remove the key.
+func (s *State) dropSurvivors(c *ReportKeys, before Inventory, held *Inventory) {
 	if s.Protocol() < protocolOwnRemovals {
 		return
 	}
 
-	for fp, act := range held.UnsettledRemovals() {
-		if slices.Contains(c.Survived, act) {
+	for fp, act := range before.UnsettledRemovals() {
+		if slices.Contains(c.Survived, act) && !s.isUnsettled(*held, fp) {
 			held.Ending = orNil(without(held.Ending, fp))
 		}
 	}

@@ -99,17 +99,18 @@ func TestLastCopyBesideAnother(t *testing.T) {
 		steps []step
 		cause string // empty: it has not vanished
 	}{
-		"the token may be the same":    {slices.Concat(alike, besideOffline, []step{reportsGone("node2")}), ""},
-		"the token is another one":     {slices.Concat(alike, besideOffline, []step{survives("node2", "last-node1"), reportsGone("node2")}), VanishedDeleted},
-		"the offline copy stays":       {besideOffline, ""},
-		"the offline copy is deleted":  {slices.Concat(besideOffline, []step{reportsGone("node2")}), VanishedDeleted},
-		"the offline node is removed":  {slices.Concat(besideOffline, []step{{"node1", anna, &RemoveNode{Node: "node2"}}}), VanishedWithNode},
-		"the offline copy is removed":  {slices.Concat(besideOffline, []step{last("node2"), reportsGone("node2")}), ""},
-		"the device removes the other": {slices.Concat(linked, besideOffline, []step{reportsGone("node2")}), ""},
-		"together, in order":           {slices.Concat(together, []step{reportsGone("node2"), reportsGone("node1")}), ""},
-		"together, overtaken":          {slices.Concat(together, []step{reportsGone("node1"), reportsGone("node2")}), ""},
-		"the first copy survives":      {slices.Concat(together, []step{reportsGone("node1"), survives("node2", "first"), reportsGone("node2")}), VanishedDeleted},
-		"the last copy survives":       {slices.Concat(together, []step{reportsGone("node2"), survives("node1", "last-node1"), reportsGone("node1")}), VanishedDeleted},
+		"the token may be the same":     {slices.Concat(alike, besideOffline, []step{reportsGone("node2")}), ""},
+		"the token is another one":      {slices.Concat(alike, besideOffline, []step{survives("node2", "last-node1"), reportsGone("node2")}), VanishedDeleted},
+		"an earlier removal has failed": {slices.Concat(alike, together, []step{survives("node2", "first"), reportsGone("node1"), reportsGone("node2")}), ""},
+		"the offline copy stays":        {besideOffline, ""},
+		"the offline copy is deleted":   {slices.Concat(besideOffline, []step{reportsGone("node2")}), VanishedDeleted},
+		"the offline node is removed":   {slices.Concat(besideOffline, []step{{"node1", anna, &RemoveNode{Node: "node2"}}}), VanishedWithNode},
+		"the offline copy is removed":   {slices.Concat(besideOffline, []step{last("node2"), reportsGone("node2")}), ""},
+		"the device removes the other":  {slices.Concat(linked, besideOffline, []step{reportsGone("node2")}), ""},
+		"together, in order":            {slices.Concat(together, []step{reportsGone("node2"), reportsGone("node1")}), ""},
+		"together, overtaken":           {slices.Concat(together, []step{reportsGone("node1"), reportsGone("node2")}), ""},
+		"the first copy survives":       {slices.Concat(together, []step{reportsGone("node1"), survives("node2", "first"), reportsGone("node2")}), VanishedDeleted},
+		"the last copy survives":        {slices.Concat(together, []step{reportsGone("node2"), survives("node1", "last-node1"), reportsGone("node1")}), VanishedDeleted},
 	} {
 		s := playLosing(t, twoCopies(t), c.steps...)
 		if v, _ := s.VanishedKey("payments", "root"); v.Cause != c.cause {
