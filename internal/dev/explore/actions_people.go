@@ -32,9 +32,9 @@ var peopleActions = []action{
 	{name: "remove-policy", weight: 2, takes: aNode | aNumber, ops: "RemovePolicy RemoveSlotPolicy", run: (*world).removePolicy,
 		when: func(w *world, _ target) bool { return len(w.policies) > 0 }},
 	{name: "adopt-set", weight: 1, takes: aSeat, hows: []string{"cluster", "slot"}, ops: "AdoptPolicySet AdoptSlotPolicySet", run: (*world).adoptSet,
-		when: func(w *world, t target) bool { return w.program.hasSets && !w.hasSet(t) }},
+		when: func(w *world, t target) bool { return w.offersSet(t) && !w.hasSet(t) }},
 	{name: "leave-set", weight: 3, takes: aSeat, hows: []string{"cluster", "slot"}, ops: "LeavePolicySet LeaveSlotPolicySet", run: (*world).leaveSet,
-		when: func(w *world, t target) bool { return w.program.hasSets && w.hasSet(t) }},
+		when: func(w *world, t target) bool { return w.offersSet(t) && w.hasSet(t) }},
 	{name: "request-destruction", weight: 10, takes: seatOfKey, ops: "DestroyKey", run: (*world).requestDestruction,
 		when: func(w *world, t target) bool {
 			return w.covers("key.destroy", t.slot) && t.k.usable() && t.k.request == ""

@@ -31,6 +31,11 @@ func policiesOfSet(t target) (list []policy, err error) {
 	return list, nil
 }
 
+// offersSet reports whether the program lists the set of a target. A slot ends with its last token.
+func (w *world) offersSet(t target) bool {
+	return w.program.hasSets && (t.how != "slot" || len(w.seated(t.slot)) > 0)
+}
+
 // hasSet looks for a policy that no other action sets.
 func (w *world) hasSet(t target) bool {
 	return w.policies[policy{Act: "seat.admit", Slot: setOf(t).Slot}]
