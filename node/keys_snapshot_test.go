@@ -125,6 +125,7 @@ func TestSnapshotFromBeforeAKeyReturned(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	nodetest.Eventually(t, "node1 has reported a revision", func() bool { return c.state().Keys["zones"]["node1"].Revision > 0 })
 	nodetest.Eventually(t, "node3 has the new name", func() bool { return c.state().Keys["zones"]["node3"].List().Get(c.fp).Label == "new" })
 	if err := second.Keys.Restore(t.Context(), console, "zones", "node1", []string{c.fp}); err != nil {
 		t.Fatal(err)

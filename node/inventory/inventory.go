@@ -345,6 +345,9 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	if again.IsZero() {
 		again = k.markLate(ctx, label, s, token)
 	}
+	if err := k.reportRevision(ctx, label); err != nil {
+		return again, err
+	}
 
 	ripe, err := k.reportKeyless(ctx, label, s)
 	again = retry.Soonest(again, ripe)
@@ -421,7 +424,9 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
-	if err := k.markChanges(ctx, label, s, token, changesIn(state, reports, known)); err != nil {
+
+	k.noteRemovals(label, token, reports)
+	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
 		return again, err
 	}
 	if err := k.addRevision(state, label, reports); err != nil {

@@ -37,6 +37,7 @@ type mark struct {
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
 	Due    bool     `json:"due,omitempty"`  // a change was reported without a new mark, so one must follow
 
+	Unraised bool `json:"unraised,omitempty"` // a change was reported without a new revision, so one must follow, with its mark
 	order
 }
 
@@ -80,8 +81,10 @@ func newMarks(h *acts.Host) *marks {
 	return &marks{h: h, known: map[string]*markedSlot{}, removals: map[string]int{}}
 }
 
-// markPause is the shortest time between two marks on a token.
-const markPause = time.Second
+const (
+	markPause = time.Second // the shortest time between two marks on a token
+	markRetry = time.Minute // the time until a token that has not kept a mark is asked again
+)
 
 // of returns the mark of a slot, which it reads from the store on first use.
 func (m *marks) of(slot string) (*markedSlot, error) {
@@ -242,7 +245,7 @@ func (m *marks) writePaced(ctx context.Context, label string, token *hsm.Token, 
 	written, err = m.write(ctx, label, token, k, known, current)
 	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
 	if err != nil {
-		k.next = time.Now().Add(time.Minute)
+		k.next = time.Now().Add(markRetry)
 	}
 	return written, err
 }
@@ -343,7 +346,7 @@ var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's
 // that is read back proves that the HSM keeps it.
 func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
 	place := order{Count: max(k.Count, orderOf(own).Count) + 1, Revision: k.Revision}
-	next := mark{Slot: label, Serial: token.Serial, Next: place.newLabel(own), Due: k.Due, order: place}
+	next := mark{Slot: label, Serial: token.Serial, Next: place.newLabel(own), Due: k.Due, Unraised: k.Unraised, order: place}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for h := range known.Values() {

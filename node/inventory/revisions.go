@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/store"
 )
 
 // An order says which of two marks is the later one.
@@ -58,7 +59,7 @@ func (k *Keys) adoptLater(ctx context.Context, label string, token *hsm.Token, l
 	if !shown.after(last.order, w.revision) {
 		return nil
 	}
-	return k.marks.keep(last, mark{Slot: label, Serial: token.Serial, Text: w.own.Label, Due: last.Due, order: shown})
+	return k.marks.keep(last, mark{Slot: label, Serial: token.Serial, Text: w.own.Label, Due: last.Due, Unraised: last.Unraised, order: shown})
 }
 
 // errOldState means that a scan must be compared again, with the current state.
@@ -89,7 +90,31 @@ func (k *Keys) raiseRevision(ctx context.Context, label string, last *markedSlot
 	next := last.mark
 	next.Slot = label
 	next.Revision = max(last.Revision, compared) + 1 + binary.BigEndian.Uint64(random(8))%maxRevisionStep
+	next.Unraised = false
+	next.Due = true
 	return k.marks.keep(last, next)
+}
+
+// postponeRevision records that a change is reported without a new revision. If that cannot be stored, it still holds until the node stops.
+func (m *marks) postponeRevision(label string, last *markedSlot) error {
+	last.Slot = label
+	last.Unraised = true
+	return m.h.Store.Put(store.Marks, label, last.mark)
+}
+
+// reportRevision tells the cluster of a revision that markLate has raised. Without a majority, that is left to a later scan.
+func (k *Keys) reportRevision(ctx context.Context, label string) error {
+	state := k.h.State()
+	r := &fsm.ReportKeys{Slot: label}
+	if err := k.addRevision(state, label, []*fsm.ReportKeys{r}); err != nil {
+		return err
+	}
+
+	_, seated := state.Slots[label].Seats[k.h.Name()]
+	if !seated || r.Revision <= state.Keys[label][k.h.Name()].Revision || !k.h.Cluster.Status().Quorum {
+		return nil
+	}
+	return k.h.Apply(ctx, r, k.h.Self())
 }
 
 // addRevision gives reports the node's current revision.

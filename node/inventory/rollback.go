@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -24,8 +25,8 @@ import (
 type rollbackWatch struct {
 	own      hsm.Key           // Keyferry's own key in the last listing, whose label has the mark; the zero Key if there is none
 	outdated bool              // the token shows an earlier or unknown mark, or the machine has returned to a snapshot
+	current  bool              // the token shows the last mark, and is not outdated
 	revision uint64            // of this node in the state with which the last scan was compared
-	current  bool              // it shows the last one
 	marked   map[string]naming // by fingerprint: the changes of the last report, which need no other mark if that report is repeated
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
@@ -52,13 +53,14 @@ func (k *Keys) watchesRollback(state *fsm.State, label string, token *hsm.Token)
 // neverMarked reports whether a device copies keys under its own wrapping key. It restores them one by one, without the mark.
 func neverMarked(token *hsm.Token) bool { return token.Profile().Family != "" }
 
-// confirmMark completes a listing that polls have updated. They compare a few objects at a time, so they may find an old name long before
-// the old mark, or the mark long before the names. So the mark is read again before a change is reported, and all objects are read if it
-// is not the last one. The caller holds s.scanMu.
+// confirmMark completes the listing of a polled or large token. That is compared a few objects at a time, so an old name may be found long
+// before the old mark, or the mark long before the names. So the mark is read again before new names or certificates are reported, and all
+// objects are read if it is not the last one. The caller holds s.scanMu.
 func (k *Keys) confirmMark(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
 	w := &s.rollback
 	state := k.h.State()
-	if token.Module().CallBudget() == 0 || w.own.Label == "" || !k.watchesRollback(state, label, token) {
+	piecewise := token.Module().CallBudget() > 0 || s.large.Load()
+	if !piecewise || w.own.Label == "" || !k.watchesRollback(state, label, token) {
 		return nil
 	}
 
@@ -126,17 +128,10 @@ func (k *Keys) checkRollback(ctx context.Context, state *fsm.State, label string
 }
 
 // changesIn returns the changes in reports that other nodes would take back with an old copy: a new name, or another certificate.
-// A removal counts too, because the key may return under another name. The loss of a first certificate is only a deletion, which they do
-// not follow without proof.
-func changesIn(state *fsm.State, reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
+// The loss of a first certificate is only a deletion, which they do not follow without proof.
+func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
 	changes := map[string]naming{}
 	for _, r := range reports {
-		for _, fp := range r.Remove {
-			if _, destroyed := state.Destruction(r.Slot, fp); !destroyed {
-				changes[fp] = naming{}
-			}
-		}
-
 		for _, h := range r.Put {
 			was, listed := known[h.Fingerprint]
 			renamed := h.ID != was.ID || h.Label != was.Label
@@ -173,40 +168,63 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 	}
 
 	last, err := k.marks.of(label)
-	if err == nil && !w.outdated {
-		err = k.raiseRevision(ctx, label, last, w.revision)
-	}
 	if err != nil {
 		return err
 	}
 	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
 		w.marked = nil
-		return k.marks.setDue(label, last, true)
+		return k.marks.postponeRevision(label, last)
+	}
+	if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
+		return err
 	}
 
+	if err := k.replaceMark(ctx, label, token, last, w); err != nil {
+		return fmt.Errorf("marking the token before its changes are reported: %w", err)
+	}
+
+	w.marked = changes
+	return nil
+}
+
+// replaceMark writes a new mark. It is no error if the token cannot keep one, because that token must still report its changes.
+func (k *Keys) replaceMark(ctx context.Context, label string, token *hsm.Token, last *markedSlot, w *rollbackWatch) error {
 	own, err := k.marks.replace(ctx, label, token, last, w.own, w.current)
 	if err == nil {
 		w.own = own
 		w.current = true
 	}
-	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) { // such a token must still report its changes
+	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) {
+		last.next = time.Now().Add(markRetry)
 		err = k.noteUnmarked(label, last, err)
 	}
-	if err != nil {
-		return fmt.Errorf("marking the token before its changes are reported: %w", err)
+	if err == nil {
+		w.failures = 0
 	}
-
-	w.marked = changes
-	w.failures = 0
-	return nil
+	return err
 }
 
-// markLate writes a new mark on a token that was put back, or that could not get one before a change was reported. It returns when to try
+// noteRemovals leaves a new mark and revision to markLate if reports remove a key, because that key may return under another name. Nothing
+// may delay the report of a lost key, so a failure is only logged.
+func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.ReportKeys) {
+	if neverMarked(token) || !slices.ContainsFunc(reports, func(r *fsm.ReportKeys) bool { return len(r.Remove) > 0 }) {
+		return
+	}
+
+	last, err := k.marks.of(label)
+	if err == nil {
+		err = k.marks.postponeRevision(label, last)
+	}
+	if err != nil {
+		k.h.Log.Warn("the node cannot store that the token needs a new mark", "slot", label, "error", err)
+	}
+}
+
+// markLate writes a new mark on a token that was put back, or that got none before a change was reported. It returns when to try
 // again. The cluster must know the result of the last scan, because the names of an old copy would count as changes afterwards.
 func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
 	w := &s.rollback
-	state := k.h.State()
-	if w.own.Label == "" || !k.watchesRollback(state, label, token) || k.marks.removing(label) {
+	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) || k.marks.removing(label) {
 		return again
 	}
 
@@ -215,8 +233,10 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return time.Now().Add(scanRetry)
 	}
 
+	raise := last.Revision < w.revision || (last.Unraised && k.h.Cluster.Status().Quorum)
+	due := last.Due || raise
 	resting := time.Now().Before(last.next)
-	if !w.outdated && (!last.Due || resting) { // an HSM that stays full must not keep the scan unsettled
+	if !w.outdated && (!due || resting) { // an HSM that stays full must not keep the scan unsettled
 		return again
 	}
 	if importing, err := journal.Importing(k.h.Store, label); err != nil || importing { // the end of the import triggers a scan
@@ -230,23 +250,18 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return time.Now().Add(scanRetry)
 	}
 
-	if last.Revision < w.revision {
+	if raise {
 		if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
 			return time.Now().Add(scanRetry)
 		}
 	}
 
 	w.outdated = false
-	_, err = k.marks.writePaced(ctx, label, token, last, state.Keys[label][k.h.Name()].List(), w.current)
-	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) {
-		err = k.noteUnmarked(label, last, err)
-	}
-	if err != nil { // the mark stays due
+	last.next = time.Now().Add(markPause)
+	if err := k.replaceMark(ctx, label, token, last, w); err != nil { // the mark stays due
 		k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
 		return time.Now().Add(scanRetry)
 	}
-
-	w.failures = 0
 	return again
 }
 

@@ -12,7 +12,8 @@ import (
 // reach at that time, such as one on an offline node.
 const protocolOwnRemovals = 7
 
-// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision.
+// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision. For the
+// exception, see takeRemoval.
 const removalLife = 10 * time.Minute
 
 // removalCovers reports whether a person who has removed a key on a node has also decided about the copy that v has lost.
@@ -34,7 +35,7 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	alike := s.Slots[c.Slot].Lookalikes()[m.Node]
 	for _, node := range sorted(s.Keys[c.Slot]) {
 		inv := s.Keys[c.Slot][node]
-		if slices.Contains(alike, node) && inv.List().Has(fp) && s.Protocol() >= protocolLookalikes {
+		if slices.Contains(alike, node) && inv.List().Has(fp) && s.Protocol() >= ProtocolLookalikes {
 			inv.RemovingAlike = with(inv.RemovingAlike, fp, c.ID)
 		}
 		if node != m.Node && !s.isUnsettled(inv, fp) {

@@ -2,8 +2,8 @@ package fsm
 
 import "cmp"
 
-// protocolLookalikes is the protocol from which the copy on a lookalike does not make up for one that is being removed.
-const protocolLookalikes = 7
+// ProtocolLookalikes is the protocol from which the copy on a lookalike does not make up for one that is being removed.
+const ProtocolLookalikes = 7
 
 // Lookalikes maps each node to the sorted other nodes that may see its token: the serial numbers are equal, and one of the two has no
 // transport key that would tell them apart. That is no proof of one token, so it serves only to avoid counting too many copies.
