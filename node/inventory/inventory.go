@@ -244,7 +244,9 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 		s.comparison.Reset()
 	}
 
-	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || (depth == hsm.LookFound && !s.settled) {
+	pending := !s.settled || s.rollback.late.due()
+	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || (depth == hsm.LookFound && pending) {
+		s.rollback.late.wake = time.Time{}
 		o.again, err = k.publish(ctx, label, s, token)
 		s.settled = err == nil && o.again.IsZero()
 		o.withheld = s.withheld
@@ -254,7 +256,7 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 		k.h.Acts.Reported(label)
 	}
 
-	o.again = retry.Soonest(o.again, objects.Due)
+	o.again = retry.Soonest(retry.Soonest(o.again, objects.Due), s.rollback.late.wake)
 	if err == nil {
 		err = k.reportSurvivors(ctx, label, s, removals)
 	}
@@ -346,7 +348,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 		again = k.markLate(ctx, label, s, token)
 	}
 	if err := k.reportRevision(ctx, label); err != nil {
-		return again, err
+		k.h.Log.Warn("the cluster does not know the token's new mark yet", "slot", label, "error", err)
 	}
 
 	ripe, err := k.reportKeyless(ctx, label, s)

@@ -35,7 +35,7 @@ type mark struct {
 	Text   string   `json:"text"`
 	Next   string   `json:"next,omitempty"` // the label that is being written, and may be on the token already
 	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
-	Due    bool     `json:"due,omitempty"`  // a change was reported without a new mark, so one must follow
+	Due    bool     `json:"due,omitempty"`  // the token needs a new mark: see markLate
 
 	Unraised bool `json:"unraised,omitempty"` // a change was reported without a new revision, so one must follow, with its mark
 	order
@@ -84,6 +84,8 @@ func newMarks(h *acts.Host) *marks {
 const (
 	markPause = time.Second // the shortest time between two marks on a token
 	markRetry = time.Minute // the time until a token that has not kept a mark is asked again
+
+	markRestFactor = 20 // the pause after a mark is at least this many times as long as the mark took
 )
 
 // of returns the mark of a slot, which it reads from the store on first use.
@@ -243,7 +245,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token, c
 func (m *marks) writePaced(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known fsm.KeyList, current bool) (written bool, err error) {
 	began := time.Now()
 	written, err = m.write(ctx, label, token, k, known, current)
-	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), 20)))
+	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), markRestFactor)))
 	if err != nil {
 		k.next = time.Now().Add(markRetry)
 	}

@@ -1,5 +1,5 @@
 // This file notices that the machine has returned to a snapshot, which takes the token back together with the node's record of its last
-// mark. The node raises a revision with each report of changes, and compares it with the one in the state. Marks contain the revision
+// mark. The node raises a revision for the changes that it reports, and compares it with the one in the state. Marks contain the revision
 // too, so a token that was not in the snapshot shows that it is current.
 
 package inventory
@@ -83,6 +83,9 @@ const maxRevisionStep = 1 << 30
 // raiseRevision stores a revision above all that this node has reported. It catches up first: after a snapshot, the node could otherwise
 // pass a revision that it has forgotten, and never notice. For compared, see catchUp.
 func (k *Keys) raiseRevision(ctx context.Context, label string, last *markedSlot, compared uint64) error {
+	if err := k.marks.setDue(label, last, true); err != nil { // the mark must get this revision, even if its change is taken back
+		return err
+	}
 	if err := k.catchUp(ctx, label, compared); err != nil {
 		return err
 	}
@@ -91,18 +94,24 @@ func (k *Keys) raiseRevision(ctx context.Context, label string, last *markedSlot
 	next.Slot = label
 	next.Revision = max(last.Revision, compared) + 1 + binary.BigEndian.Uint64(random(8))%maxRevisionStep
 	next.Unraised = false
-	next.Due = true
 	return k.marks.keep(last, next)
 }
 
-// postponeRevision records that a change is reported without a new revision. If that cannot be stored, it still holds until the node stops.
-func (m *marks) postponeRevision(label string, last *markedSlot) error {
+// postponeRevision records that a change is reported without a new revision. A full disk must not stop the report of a lost key, so
+// a record that cannot be stored holds only until the node stops.
+func (m *marks) postponeRevision(label string, last *markedSlot) {
+	if last.Unraised {
+		return
+	}
+
 	last.Slot = label
 	last.Unraised = true
-	return m.h.Store.Put(store.Marks, label, last.mark)
+	if err := m.h.Store.Put(store.Marks, label, last.mark); err != nil {
+		m.h.Log.Warn("the node cannot store that the token needs a new mark", "slot", label, "error", err)
+	}
 }
 
-// reportRevision tells the cluster of a revision that markLate has raised. Without a majority, that is left to a later scan.
+// reportRevision tells the cluster of a revision that markLate has raised. Without a majority, or after a failure, a later scan does.
 func (k *Keys) reportRevision(ctx context.Context, label string) error {
 	state := k.h.State()
 	r := &fsm.ReportKeys{Slot: label}

@@ -10,14 +10,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/ckr"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/journal"
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
@@ -31,6 +28,7 @@ type rollbackWatch struct {
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
 	foreign  string            // the mark whose revision the current state lacks; see adoptLater
+	late     latePace
 }
 
 // A naming is what an old copy would take back of a key.
@@ -173,7 +171,8 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 	}
 	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
 		w.marked = nil
-		return k.marks.postponeRevision(label, last)
+		k.marks.postponeRevision(label, last)
+		return nil
 	}
 	if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
 		return err
@@ -195,74 +194,12 @@ func (k *Keys) replaceMark(ctx context.Context, label string, token *hsm.Token, 
 		w.current = true
 	}
 	if errors.Is(err, errKeepsNoMark) && !w.mayRetry(err) {
-		last.next = time.Now().Add(markRetry)
 		err = k.noteUnmarked(label, last, err)
 	}
 	if err == nil {
 		w.failures = 0
 	}
 	return err
-}
-
-// noteRemovals leaves a new mark and revision to markLate if reports remove a key, because that key may return under another name. Nothing
-// may delay the report of a lost key, so a failure is only logged.
-func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.ReportKeys) {
-	if neverMarked(token) || !slices.ContainsFunc(reports, func(r *fsm.ReportKeys) bool { return len(r.Remove) > 0 }) {
-		return
-	}
-
-	last, err := k.marks.of(label)
-	if err == nil {
-		err = k.marks.postponeRevision(label, last)
-	}
-	if err != nil {
-		k.h.Log.Warn("the node cannot store that the token needs a new mark", "slot", label, "error", err)
-	}
-}
-
-// markLate writes a new mark on a token that was put back, or that got none before a change was reported. It returns when to try
-// again. The cluster must know the result of the last scan, because the names of an old copy would count as changes afterwards.
-func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
-	w := &s.rollback
-	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) || k.marks.removing(label) {
-		return again
-	}
-
-	last, err := k.marks.of(label)
-	if err != nil {
-		return time.Now().Add(scanRetry)
-	}
-
-	raise := last.Revision < w.revision || (last.Unraised && k.h.Cluster.Status().Quorum)
-	due := last.Due || raise
-	resting := time.Now().Before(last.next)
-	if !w.outdated && (!due || resting) { // an HSM that stays full must not keep the scan unsettled
-		return again
-	}
-	if importing, err := journal.Importing(k.h.Store, label); err != nil || importing { // the end of the import triggers a scan
-		return again
-	}
-	if resting {
-		return last.next
-	}
-
-	if err := k.marks.setDue(label, last, true); err != nil { // a failed attempt forgets the mark that the old copy lacks
-		return time.Now().Add(scanRetry)
-	}
-
-	if raise {
-		if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
-			return time.Now().Add(scanRetry)
-		}
-	}
-
-	w.outdated = false
-	last.next = time.Now().Add(markPause)
-	if err := k.replaceMark(ctx, label, token, last, w); err != nil { // the mark stays due
-		k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
-		return time.Now().Add(scanRetry)
-	}
-	return again
 }
 
 // noteUnmarked logs why a token has got no new mark. If the cause can pass, the mark stays due. Otherwise the token is not asked again

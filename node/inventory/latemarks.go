@@ -1,0 +1,112 @@
+// This file writes the marks that follow a report instead of preceding it: for removed keys, for a token that was put back, and for changes
+// that could not get one in time.
+
+package inventory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/node/journal"
+)
+
+// A latePace spaces late marks. It is separate from the pace of renewMark, so that a series of removals leaves no new key uncovered.
+type latePace struct {
+	rest   retry.Rest
+	rested time.Time // the earliest time for the next mark
+	failed time.Time // when the last attempt has failed; zero if it has not
+	wake   time.Time // when a scan is needed for a mark that waits; zero if none is
+}
+
+// next returns the earliest time for a mark. An old copy does not wait after a failure, because no program is followed until its mark.
+func (p *latePace) next(outdated bool) time.Time {
+	if outdated || p.failed.IsZero() {
+		return p.rested
+	}
+	return p.failed.Add(markRetry)
+}
+
+func (p *latePace) record(began time.Time, failed bool) {
+	p.rested = time.Now().Add(max(markPause, p.rest.After(time.Since(began), markRestFactor)))
+	p.failed = time.Time{}
+	if failed {
+		p.failed = time.Now()
+	}
+}
+
+// due reports whether a mark has waited long enough.
+func (p *latePace) due() bool { return !p.wake.IsZero() && !time.Now().Before(p.wake) }
+
+// noteRemovals asks for a late mark and revision if reports remove a key, because that key may return under another name.
+func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.ReportKeys) {
+	if neverMarked(token) || !slices.ContainsFunc(reports, func(r *fsm.ReportKeys) bool { return len(r.Remove) > 0 }) {
+		return
+	}
+
+	last, err := k.marks.of(label)
+	if err != nil {
+		k.h.Log.Warn("the token gets no new mark for its removed keys", "slot", label, "error", err)
+		return
+	}
+	k.marks.postponeRevision(label, last)
+}
+
+// markLate writes a late mark, if one is needed. The cluster must know the result of the last scan, because the names of an old copy would
+// count as changes afterwards. While such a copy has no new mark, markLate returns when to scan again. Other marks that wait leave the scan
+// settled, and set latePace.wake.
+func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
+	w := &s.rollback
+	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) || k.marks.removing(label) {
+		return again
+	}
+
+	last, err := k.marks.of(label)
+	if err != nil {
+		return time.Now().Add(scanRetry)
+	}
+
+	raise := last.Revision < w.revision || (last.Unraised && k.h.Cluster.Status().Quorum)
+	if !w.outdated && !raise && !last.Due {
+		return again
+	}
+	if importing, err := journal.Importing(k.h.Store, label); err != nil || importing { // the end of the import triggers a scan
+		return again
+	}
+
+	began := time.Now()
+	if !began.Before(w.late.next(w.outdated)) {
+		err := k.writeLate(ctx, label, token, last, w, raise)
+		if err != nil {
+			k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
+		}
+
+		w.late.record(began, err != nil || last.Due)
+		if err == nil {
+			return again
+		}
+	}
+
+	if w.outdated {
+		return w.late.rested
+	}
+	w.late.wake = w.late.next(false)
+	return again
+}
+
+// writeLate makes one attempt at a late mark. After a failure, the mark stays due.
+func (k *Keys) writeLate(ctx context.Context, label string, token *hsm.Token, last *markedSlot, w *rollbackWatch, raise bool) error {
+	err := k.marks.setDue(label, last, true) // a failed attempt forgets the mark that an old copy lacks
+	if err == nil && raise {
+		err = k.raiseRevision(ctx, label, last, w.revision)
+	}
+	if err != nil {
+		return err
+	}
+
+	w.outdated = false
+	return k.replaceMark(ctx, label, token, last, w)
+}

@@ -1,0 +1,32 @@
+package inventory
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPaceOfLateMarks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p latePace
+		for _, step := range []struct {
+			name            string
+			took            time.Duration
+			failed          bool
+			pause, outdated time.Duration
+		}{
+			{"a quick mark", time.Millisecond, false, markPause, markPause},
+			{"one slow mark", time.Second, false, 2 * time.Second, 2 * time.Second},
+			{"a second slow mark", time.Second, false, 20 * time.Second, 20 * time.Second},
+			{"a failure", time.Millisecond, true, markRetry, markPause},
+			{"a mark after a failure", time.Millisecond, false, markPause, markPause},
+		} {
+			p.record(time.Now().Add(-step.took), step.failed)
+			pause := time.Until(p.next(false))
+			outdated := time.Until(p.next(true))
+			if pause != step.pause || outdated != step.outdated {
+				t.Errorf("after %s, the pause is %v, and %v for an old copy", step.name, pause, outdated)
+			}
+		}
+	})
+}
