@@ -154,17 +154,16 @@ func TestRenameOnTheOnlyTokenIsMarkedLater(t *testing.T) {
 	}
 
 	type mark struct {
-		Text     string
-		Due      bool
-		Unraised bool
+		Text string
+		Due  bool
 	}
 	stored := func() mark { return need(store.Get[mark](first.node.store, store.Marks, "zones"))(t) }
-	if stored() != (mark{Unraised: true}) {
+	if stored() != (mark{Due: true}) {
 		t.Fatalf("the only token has the record %+v", stored())
 	}
 
 	newSlot(t, members[1:], "zones", fsm.Manual)
-	nodetest.Eventually(t, "node1 has marked its token", func() bool { return stored().Text != "" && !stored().Due && !stored().Unraised })
+	nodetest.Eventually(t, "node1 has marked its token", func() bool { return stored().Text != "" && !stored().Due })
 }
 
 // A stand-in crashes while the node writes a mark that has been due since a rename.

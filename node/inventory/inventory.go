@@ -347,9 +347,6 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 	if again.IsZero() {
 		again = k.markLate(ctx, label, s, token)
 	}
-	if err := k.reportRevision(ctx, label); err != nil {
-		k.h.Log.Warn("the cluster does not know the token's new mark yet", "slot", label, "error", err)
-	}
 
 	ripe, err := k.reportKeyless(ctx, label, s)
 	again = retry.Soonest(again, ripe)
@@ -359,6 +356,9 @@ func (k *Keys) publish(ctx context.Context, label string, s *slotScan, token *hs
 
 	marked, err := k.marks.renewMark(ctx, label, token, s.rollback.current)
 	k.h.Overdue.Tried(acts.DueMark, label, err)
+	if err := k.reportRevision(ctx, label); err != nil {
+		k.h.Log.Warn("the cluster does not know the token's new mark yet", "slot", label, "error", err)
+	}
 	return retry.Soonest(again, marked), nil
 }
 

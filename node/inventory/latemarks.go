@@ -30,8 +30,8 @@ func (p *latePace) next(outdated bool) time.Time {
 	return p.failed.Add(markRetry)
 }
 
-func (p *latePace) record(began time.Time, failed bool) {
-	p.rested = time.Now().Add(max(markPause, p.rest.After(time.Since(began), markRestFactor)))
+func (p *latePace) record(took time.Duration, failed bool) {
+	p.rested = time.Now().Add(max(markPause, p.rest.After(took, markRestFactor)))
 	p.failed = time.Time{}
 	if failed {
 		p.failed = time.Now()
@@ -77,17 +77,14 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return again
 	}
 
-	began := time.Now()
-	if !began.Before(w.late.next(w.outdated)) {
-		err := k.writeLate(ctx, label, token, last, w, raise)
-		if err != nil {
-			k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
-		}
-
-		w.late.record(began, err != nil || last.Due)
-		if err == nil {
+	if !time.Now().Before(w.late.next(w.outdated)) {
+		took, err := k.writeLate(ctx, label, token, last, w, raise)
+		w.late.record(took, err != nil || last.Due)
+		if err == nil { // a full HSM is asked again when a scan is due anyway
+			w.outdated = false
 			return again
 		}
+		k.h.Log.Warn("the token has got no new mark yet", "slot", label, "error", err)
 	}
 
 	if w.outdated {
@@ -97,16 +94,17 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 	return again
 }
 
-// writeLate makes one attempt at a late mark. After a failure, the mark stays due.
-func (k *Keys) writeLate(ctx context.Context, label string, token *hsm.Token, last *markedSlot, w *rollbackWatch, raise bool) error {
+// writeLate makes one attempt at a late mark, and returns how long that has kept the HSM busy. After a failure, the mark stays due.
+func (k *Keys) writeLate(ctx context.Context, label string, token *hsm.Token, last *markedSlot, w *rollbackWatch, raise bool) (time.Duration, error) {
 	err := k.marks.setDue(label, last, true) // a failed attempt forgets the mark that an old copy lacks
 	if err == nil && raise {
 		err = k.raiseRevision(ctx, label, last, w.revision)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
 
-	w.outdated = false
-	return k.replaceMark(ctx, label, token, last, w)
+	began := time.Now()
+	err = k.replaceMark(ctx, label, token, last, w)
+	return time.Since(began), err
 }

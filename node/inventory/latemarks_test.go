@@ -21,7 +21,7 @@ func TestPaceOfLateMarks(t *testing.T) {
 			{"a failure", time.Millisecond, true, markRetry, markPause},
 			{"a mark after a failure", time.Millisecond, false, markPause, markPause},
 		} {
-			p.record(time.Now().Add(-step.took), step.failed)
+			p.record(step.took, step.failed)
 			pause := time.Until(p.next(false))
 			outdated := time.Until(p.next(true))
 			if pause != step.pause || outdated != step.outdated {

@@ -73,7 +73,7 @@ type markedSlot struct {
 	mark
 	covered map[string]bool
 	seen    fsm.KeyList // the node's keys in the replicated state when renewMark last had nothing left to do
-	next    time.Time   // the earliest time for the next mark
+	next    time.Time   // the earliest time for the next mark by renewMark
 	rest    retry.Rest
 }
 
@@ -82,10 +82,10 @@ func newMarks(h *acts.Host) *marks {
 }
 
 const (
-	markPause = time.Second // the shortest time between two marks on a token
+	markPause = time.Second // the shortest time between two marks of one kind
 	markRetry = time.Minute // the time until a token that has not kept a mark is asked again
 
-	markRestFactor = 20 // the pause after a mark is at least this many times as long as the mark took
+	markRestFactor = 20 // the pause after a mark, as a multiple of the time that it took; see retry.Rest
 )
 
 // of returns the mark of a slot, which it reads from the store on first use.
@@ -379,7 +379,7 @@ func (m *marks) finish(k *markedSlot, next mark) error {
 	return m.keep(k, next)
 }
 
-// setDue records whether a slot's token still needs a mark for a reported change.
+// setDue records whether a slot's token still needs a new mark.
 func (m *marks) setDue(label string, k *markedSlot, due bool) error {
 	if k.Due == due {
 		return nil

@@ -169,13 +169,18 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 	if err != nil {
 		return err
 	}
-	if w.outdated || w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) {
+	if w.outdated {
 		w.marked = nil
 		k.marks.postponeRevision(label, last)
 		return nil
 	}
+
 	if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
 		return err
+	}
+	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) { // the mark stays due
+		w.marked = nil
+		return nil
 	}
 
 	if err := k.replaceMark(ctx, label, token, last, w); err != nil {
