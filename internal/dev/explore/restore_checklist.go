@@ -111,5 +111,27 @@ func (w *world) acceptChangesSinceRestore() error {
 			return err
 		}
 	}
+	return w.dismissEndedKeys()
+}
+
+// dismissEndedKeys dismisses the keys that a person has given up while the restore was unfinished. Its checklist lists them again, because
+// the old backups may have their last copy.
+func (w *world) dismissEndedKeys() error {
+	tasks, err := w.first().tasks("keys")
+	if err != nil {
+		return err
+	}
+
+	for _, t := range tasks {
+		k := w.find(func(k *key) bool { return k.fingerprint == t.Fingerprint })
+		if k == nil || k.end == notEnded {
+			continue
+		}
+
+		args := []string{"backup", "checklist", "dismiss", "keys", "--slot", t.Slot, "--key", t.Fingerprint, "--reason", "it was removed on purpose"}
+		if _, err := w.change(w.first(), "", "", args...); err != nil {
+			return err
+		}
+	}
 	return nil
 }
