@@ -41,17 +41,34 @@ func (w *world) enable(m *machine, name string) (err error) {
 	return err
 }
 
+// A dismissal names an item of the checklist, and with flags one of its tasks.
+type dismissal struct {
+	item  string
+	flags []string
+}
+
+// dismiss dismisses an item. The nodes may have finished it since it was read, as when the last key has reached a new token.
+func (w *world) dismiss(m *machine, d dismissal) error {
+	args := slices.Concat([]string{"backup", "checklist", "dismiss", d.item}, d.flags, []string{"--reason", "not needed"})
+	_, err := w.change(m, "", "", args...)
+	if !refused(err) {
+		return err
+	}
+
+	left, unread := m.tasks(d.item)
+	if unread == nil && len(left) == 0 {
+		return nil
+	}
+	return err
+}
+
 // finishRestore works through the rest of the checklist, so that the history can go on.
 func (w *world) finishRestore(m *machine) error {
 	if err := w.awaitListed(m); err != nil {
 		return err
 	}
 
-	var commands [][]string
-	dismiss := func(args ...string) {
-		commands = append(commands, slices.Concat([]string{"backup", "checklist", "dismiss"}, args, []string{"--reason", "not needed"}))
-	}
-
+	var dismissals []dismissal
 	for _, item := range []string{"accounts", "keys", "nodes", "owner", "protection", "destinations", "recipients", "crls", "access"} {
 		tasks, err := m.tasks(item)
 		if err != nil {
@@ -61,7 +78,7 @@ func (w *world) finishRestore(m *machine) error {
 		for i, t := range tasks {
 			switch {
 			case item == "keys":
-				dismiss(item, "--slot", t.Slot, "--key", t.Fingerprint)
+				dismissals = append(dismissals, dismissal{item, []string{"--slot", t.Slot, "--key", t.Fingerprint}})
 				if k := w.find(func(k *key) bool { return k.fingerprint == t.Fingerprint }); k != nil {
 					k.end = byPerson
 				}
@@ -70,13 +87,13 @@ func (w *world) finishRestore(m *machine) error {
 					return err
 				}
 			case i == 0:
-				dismiss(item)
+				dismissals = append(dismissals, dismissal{item: item})
 			}
 		}
 	}
 
-	for _, args := range commands {
-		if _, err := w.change(m, "", "", args...); err != nil {
+	for _, d := range dismissals {
+		if err := w.dismiss(m, d); err != nil {
 			return err
 		}
 	}
@@ -128,8 +145,7 @@ func (w *world) dismissEndedKeys() error {
 			continue
 		}
 
-		args := []string{"backup", "checklist", "dismiss", "keys", "--slot", t.Slot, "--key", t.Fingerprint, "--reason", "it was removed on purpose"}
-		if _, err := w.change(w.first(), "", "", args...); err != nil {
+		if err := w.dismiss(w.first(), dismissal{"keys", []string{"--slot", t.Slot, "--key", t.Fingerprint}}); err != nil {
 			return err
 		}
 	}

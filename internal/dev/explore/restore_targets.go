@@ -257,7 +257,7 @@ func (w *world) dismissRest(m *machine) error {
 		if !slices.ContainsFunc(item.Left, task.needsPerson) {
 			continue
 		}
-		if _, err := w.change(m, "", "", "backup", "checklist", "dismiss", item.Name, "--reason", "not needed"); err != nil {
+		if err := w.dismiss(m, dismissal{item: item.Name}); err != nil {
 			return w.broken(checklistStays, "%v", err)
 		}
 	}
