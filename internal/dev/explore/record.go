@@ -95,6 +95,7 @@ type key struct {
 	wasCA       bool   // its purpose may have been "ca" before a person changed it, so a backup may have that stricter purpose
 	public      []byte // in PKIX form
 	fingerprint string
+	lastMode    string // that of the weakest token that had it, when the cluster last settled with a copy
 	entry
 
 	wraps    bool      // it is symmetric, and does nothing else

@@ -26,6 +26,17 @@ func weaker(mode, than string) bool {
 	return slices.Index(tokenModes, mode) < slices.Index(tokenModes, than)
 }
 
+// weakestMode returns the weakest mode of some machines' tokens in a slot.
+func weakestMode(machines []*machine, slot string) string {
+	mode := "shared"
+	for _, m := range machines {
+		if weaker(m.seats[slot].mode, mode) {
+			mode = m.seats[slot].mode
+		}
+	}
+	return mode
+}
+
 // A keyTarget is what a key had when the cluster was lost.
 type keyTarget struct {
 	*key
@@ -50,13 +61,9 @@ func (w *world) recordTargets(d *disaster) error {
 			continue
 		}
 
-		t := keyTarget{key: k, sealed: k.sealed, mode: "shared"}
+		t := keyTarget{key: k, sealed: k.sealed, mode: weakestMode(holders, k.slot)}
 		for _, m := range holders {
-			s := m.seats[k.slot]
-			t.sealed = t.sealed && s.seen[k.fingerprint].sealed
-			if weaker(s.mode, t.mode) {
-				t.mode = s.mode
-			}
+			t.sealed = t.sealed && m.seats[k.slot].seen[k.fingerprint].sealed
 		}
 
 		if !k.unsure && !slices.ContainsFunc(holders, func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].entry != k.entry }) {
@@ -140,7 +147,14 @@ func (w *world) excuseWaitingKeys(d *disaster) error {
 		return err
 	}
 
-	for _, t := range d.targets {
+	targets := slices.Clone(d.targets)
+	for _, k := range w.keys {
+		if k.expected() && k.vanished && d.m.seats[k.slot] != nil {
+			targets = append(targets, keyTarget{key: k, mode: k.lastMode})
+		}
+	}
+
+	for _, t := range targets {
 		here, err := d.m.here(t.slot)
 		if err != nil {
 			return err

@@ -108,7 +108,12 @@ func (w *world) conclude(v *view) {
 			k.protections = s.protections()
 		}
 
-		switch holders := w.holders(k); {
+		holders := w.holders(k)
+		if len(holders) > 0 {
+			k.lastMode = weakestMode(holders, k.slot)
+		}
+
+		switch {
 		case !k.expected():
 		case len(holders) == 0:
 			k.vanished = true
