@@ -62,6 +62,35 @@ func TestRename(t *testing.T) {
 	})
 }
 
+// A CA's certificate that is stored with the ID of a key goes with it, and keeps its label. It stays if the key cannot be renamed.
+func TestRenameTakesTheChain(t *testing.T) {
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "chain")
+	key := generate(t, tok, kinds[0], 1)
+	issuer := certificate(t, tok, generate(t, tok, kinds[1], 2))
+	issuer.ID = key.ID
+	issuer.Label = key.Label
+	if err := tok.StoreCertificates(t.Context(), []hsm.Certificate{issuer}); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := tok.Rename(t.Context(), key, []byte{2}, "taken"); !errors.Is(err, hsm.BadInput) {
+		t.Fatalf("the ID of another key: %v", err)
+	}
+	if got := holds(t, tok); got != "certificate 01, private 01, private 02, public 01, public 02" {
+		t.Errorf("after a refusal: %s", got)
+	}
+
+	if err := tok.Rename(t.Context(), key, []byte{9}, "new"); err != nil {
+		t.Fatal(err)
+	}
+	if got := holds(t, tok); got != "certificate 09, private 02, private 09, public 02, public 09" {
+		t.Errorf("after the rename: %s", got)
+	}
+	if label := objects(t, tok).Certificates[0].Label; label != issuer.Label {
+		t.Errorf("the CA's certificate has the label %q", label)
+	}
+}
+
 // TestRenameOneOfTwo: of two keys with one ID, each takes only what is certainly its own.
 func TestRenameOneOfTwo(t *testing.T) {
 	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())) // NSS gives no ID to two keys

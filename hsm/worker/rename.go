@@ -24,11 +24,30 @@ func (w *worker) rename(a hsm.RenameArgs) (hsm.KeysReply, error) {
 		case !bytes.Equal(k.ID, a.ID) && view.hasOtherKeyWithID(h, a.ID):
 			err = &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("another key on the token has the ID %x, and certificates could not be told apart; nothing was changed", a.ID)}
 		default:
-			err = w.renameAll(s, view, append(view.companions(k), h), a)
+			err = w.renameWithChain(s, view, h, k, a)
 		}
 		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
 		return done
 	}, a.ID)
+}
+
+// renameWithChain renames a key and its companions. The certificates of its chain that share its ID get the new one, as they do on the
+// tokens that follow.
+func (w *worker) renameWithChain(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key, a hsm.RenameArgs) error {
+	own := view.companions(k)
+	var chain []pkcs11.ObjectHandle
+	if k.Class == hsm.PrivateKey && len(k.Public) > 0 && !bytes.Equal(k.ID, a.ID) {
+		chain = view.chainCertificates(k, own)
+	}
+
+	err := w.moveOthers(s, view, chain, hsm.Adaptation{Like: hsm.Incoming{Key: hsm.Key{ID: a.ID}}})
+	if err == nil {
+		err = w.renameAll(s, view, append(own, h), a)
+	}
+	if err != nil {
+		w.restoreNames(s, view, chain)
+	}
+	return err
 }
 
 // hasOtherKeyWithID tells whether another key than h has an ID. No ID at all is nobody's.
