@@ -175,12 +175,19 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 		return nil
 	}
 
-	if err := k.raiseRevision(ctx, label, last, w.revision); err != nil {
+	err = k.raiseRevision(ctx, label, last, w.revision)
+	if errors.Is(err, errOldState) {
 		return err
 	}
-	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) { // the mark stays due
+	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) { // the mark comes later, so the revision may too
 		w.marked = nil
+		if err != nil {
+			k.marks.postponeRevision(label, last)
+		}
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 
 	if err := k.replaceMark(ctx, label, token, last, w); err != nil {
