@@ -58,7 +58,7 @@ func TestUpgrade(t *testing.T) {
 				works()
 
 				w.stop(order[2])
-				for i := range 50 {
+				for i := range 100 { // more than the 64 entries of a request that waits for the node, and the 10 that compact keeps
 					w.apply(order[0], putApp(fmt.Sprintf("app-%d", i)), anna)
 				}
 				for _, name := range order[:2] {
