@@ -17,7 +17,7 @@ var allowed = []string{
 
 	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pubkey",
 	"internal/sys/files", "internal/sys/proc", "internal/sys/rawsock", "internal/sys/retry", "internal/sys/schsm", "internal/sys/softhsm",
-	"internal/sys/progress", "internal/sys/tlv",
+	"internal/sys/ckr", "internal/sys/progress", "internal/sys/tlv",
 }
 
 func TestImports(t *testing.T) {
