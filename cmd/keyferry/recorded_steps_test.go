@@ -415,7 +415,7 @@ func (s *scenario) synchronizationSteps(node1, node2 *scenarioNode) {
 
 // mark returns the label of Keyferry's own key on the node's token, if that shows that the node has listed the token to follow deletions.
 func (n *scenarioNode) mark() string {
-	return regexp.MustCompile(`(?m)label: .*/node\d [0-9a-f]{16}$`).FindString(n.tools.token("--list-objects", "--type", "privkey"))
+	return regexp.MustCompile(`(?m)label: .*/node\d [0-9a-f ]+$`).FindString(n.tools.token("--list-objects", "--type", "privkey"))
 }
 
 func (s *scenario) applicationSteps(n *scenarioNode) {
