@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
@@ -393,7 +392,8 @@ func TestSameLeaderAgain(t *testing.T) {
 		term := leader.part.Load().raft.CurrentTerm()
 
 		handOver := func(from, to string) {
-			if err := w.node(from).part.Load().raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error(); err != nil {
+			w.check() // a node that lacks an entry would not be elected
+			if err := w.node(from).HandOver(to); err != nil {
 				t.Fatal(err)
 			}
 			w.wait(to+" leads", func() bool { return follower.Status().Leader == to })

@@ -34,7 +34,7 @@ func TestForce(t *testing.T) {
 		w.apply("node1", &fsm.SetPolicy{Act: "node.remove", Needs: 1, Role: fsm.Auditor}, anna)
 		w.wait("node1 leads", func() bool {
 			if l := w.leader(); l.name != "node1" {
-				l.part.Load().raft.LeadershipTransferToServer("node1", "node1").Error()
+				_ = l.HandOver("node1") // repeated until it succeeds
 			}
 			return m.Status().Role == "leader"
 		})

@@ -27,7 +27,7 @@ type drained struct {
 
 // AppendEntries implements raft.AppendPipeline. It returns no future for a message that it holds; Raft takes all from Consumer.
 func (d *drained) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if p := d.cluster.part.Load(); p != nil && len(q.Entries) == 0 && q.LeaderCommitIndex == d.told {
+	if p := d.cluster.part.Load(); p != nil && d.mayHold(q) {
 		return nil, d.hold(p, q)
 	}
 	return d.send(q, a)

@@ -30,8 +30,19 @@ type progress struct {
 	stored atomic.Uint64 // the last entry that was written
 }
 
-// hold delays a message that tells the follower nothing new. It returns when there is something new to send, when the leader's term ends,
-// or after holdBeats. Until then it repeats the message at each beat to a voter, and only at the last beat to any other node.
+// mayHold reports whether a message tells the follower nothing new. A node that stops holds none, because Raft hands the lead over only
+// after such a message has left.
+func (d *drained) mayHold(q *raft.AppendEntriesRequest) bool {
+	select {
+	case <-d.cluster.closed:
+		return false
+	default:
+		return len(q.Entries) == 0 && q.LeaderCommitIndex == d.told
+	}
+}
+
+// hold delays a message. It returns when there is something new to send, when the leader's term ends, when the node stops, or after
+// holdBeats. Until then it repeats the message at each beat to a voter, and only at the last beat to any other node.
 func (d *drained) hold(p *part, q *raft.AppendEntriesRequest) error {
 	c := d.cluster
 	voter := slices.Contains(p.named(raft.Voter), d.node)
@@ -50,6 +61,8 @@ func (d *drained) hold(p *part, q *raft.AppendEntriesRequest) error {
 		select {
 		case <-progressed:
 		case <-moved:
+		case <-c.closed:
+			return nil
 		case <-p.ctx.Done():
 			return nil
 		case <-timer.C:

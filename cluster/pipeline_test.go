@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,6 +98,36 @@ func TestIdleLeaderHoldsMessages(t *testing.T) {
 		time.AfterFunc(soon, func() { leader.Apply(t.Context(), putApp("news"), anna) })
 		if _, took := repeat("standby"); took != soon {
 			t.Errorf("an entry after %v ends the wait after %v", soon, took)
+		}
+	})
+}
+
+// A leader that stops hands over at once, also if its successor confirms the last entry after the other node.
+func TestCloseHandsOverDuringWrite(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var slow atomic.Bool
+		delays := map[string]time.Duration{"node2": 40 * time.Millisecond, "node3": 20 * time.Millisecond}
+		w.configure = func(cfg *Config, node string) {
+			cfg.Write = func(place string, write func() error) error {
+				if slow.Load() && place == "raft log" {
+					time.Sleep(delays[node])
+				}
+				return write()
+			}
+		}
+		w.grow(3)
+		w.check()
+
+		slow.Store(true)
+		leader := w.leader()
+		go leader.Apply(t.Context(), putApp("last"), anna)
+		time.Sleep(time.Millisecond)
+
+		began := time.Now()
+		w.stop(leader.name)
+		w.leader()
+		if took := time.Since(began); took > 2*beat {
+			t.Errorf("the cluster has no leader for %v", took)
 		}
 	})
 }

@@ -42,6 +42,8 @@ type world struct {
 	lose func(from, to string) bool
 	// bad is what is wrong with nodes that run and are connected; nil: nothing can be.
 	bad *trouble
+	// configure, when set, changes the Config of the nodes that start.
+	configure func(cfg *Config, node string)
 }
 
 // member is a running node.
@@ -102,6 +104,9 @@ func (w *world) start(name string, bootstrap bool) *member {
 	cfg := Config{Dir: filepath.Join(w.dir, name), Log: w.log.With("on", name), Protocol: w.protocol, Member: w.members, noSync: true}
 	if w.bad != nil {
 		w.bad.within(&cfg, name)
+	}
+	if w.configure != nil {
+		w.configure(&cfg, name)
 	}
 	c, err := Open(cfg)
 	if err != nil {
