@@ -3,6 +3,9 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/miekg/pkcs11"
@@ -138,6 +141,53 @@ func TestRenameWhoseMarkFails(t *testing.T) {
 	rename("on a full HSM", hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY})
 	if !need(store.Get[struct{ Due bool }](first.node.store, store.Marks, "zones"))(t).Due {
 		t.Error("no mark is due after a rename on a full HSM")
+	}
+}
+
+// A program renames one key and deletes another, while a stand-in for a full disk refuses the record of marks. The loss is reported at
+// once. The new name waits for its mark only if another node could follow it.
+func TestLossIsReportedWithoutAMark(t *testing.T) {
+	t.Parallel()
+	for nodes, meanwhile := range map[int]string{1: "new", 2: "old"} {
+		t.Run(fmt.Sprintf("%d tokens", nodes), func(t *testing.T) {
+			t.Parallel()
+			var full atomic.Bool
+			var soft hsm.Config
+			members := newCluster(t, nodes, func(c *Config) {
+				if c.Name != "node1" {
+					return
+				}
+
+				soft = hsm.Config{Path: c.Modules[0].Path, Env: c.Modules[0].Env}
+				c.Write = func(place string, write func() error) error {
+					if full.Load() && place == "store: marks" {
+						return syscall.ENOSPC
+					}
+					return write()
+				}
+			})
+
+			first := members[0]
+			newSlot(t, members, "zones", fsm.Manual)
+			renamed := newKey(t, first, "zones", ecKey("old"))
+			lost := newKey(t, first, "zones", ecKey("lost"))
+			label := func(k hsm.Key) string {
+				return first.State().Keys["zones"]["node1"].List().Get(keyforms.Fingerprint(k)).Label
+			}
+			nodetest.Eventually(t, "node1 lists both keys", func() bool { return label(renamed) == "old" && label(lost) == "lost" })
+
+			full.Store(true)
+			program := hsmtest.NewForeign(t, soft, "zones", manualCode)
+			program.Relabel(renamed.ID, "new")
+			program.Delete(lost.ID)
+			nodetest.Eventually(t, "node1 reports the loss", func() bool { return label(lost) == "" })
+			if label(renamed) != meanwhile {
+				t.Errorf("with a full disk, the key is listed as %q", label(renamed))
+			}
+
+			full.Store(false)
+			nodetest.Eventually(t, "node1 reports the new name", func() bool { return label(renamed) == "new" })
+		})
 	}
 }
 

@@ -244,9 +244,9 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 		s.comparison.Reset()
 	}
 
-	pending := !s.settled || s.rollback.late.due()
+	pending := !s.settled || s.rollback.lateIsDue()
 	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || (depth == hsm.LookFound && pending) {
-		s.rollback.late.wake = time.Time{}
+		s.rollback.wake = time.Time{}
 		o.again, err = k.publish(ctx, label, s, token)
 		s.settled = err == nil && o.again.IsZero()
 		o.withheld = s.withheld
@@ -256,7 +256,7 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 		k.h.Acts.Reported(label)
 	}
 
-	o.again = retry.Soonest(retry.Soonest(o.again, objects.Due), s.rollback.late.wake)
+	o.again = retry.Soonest(retry.Soonest(o.again, objects.Due), s.rollback.wake)
 	if err == nil {
 		err = k.reportSurvivors(ctx, label, s, removals)
 	}
@@ -428,9 +428,14 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	}
 
 	k.noteRemovals(label, token, reports)
-	if err := k.markChanges(ctx, label, s, token, changesIn(reports, known)); err != nil {
+	err = k.markChanges(ctx, label, s, token, changesIn(reports, known))
+	if errors.Is(err, errOldState) {
 		return again, err
 	}
+	if err != nil {
+		return again, errors.Join(err, k.reportLosses(ctx, reports))
+	}
+
 	if err := k.addRevision(state, label, reports); err != nil {
 		return again, err
 	}

@@ -10,36 +10,19 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/journal"
 )
 
-// A latePace spaces late marks. It is separate from the pace of renewMark, so that a series of removals leaves no new key uncovered.
-type latePace struct {
-	rest   retry.Rest
-	rested time.Time // the earliest time for the next mark
-	failed time.Time // when the last attempt has failed; zero if it has not
-	wake   time.Time // when a scan is needed for a mark that waits; zero if none is
-}
-
-// next returns the earliest time for a mark. An old copy does not wait after a failure, because no program is followed until its mark.
-func (p *latePace) next(outdated bool) time.Time {
-	if outdated || p.failed.IsZero() {
-		return p.rested
+// nextLate returns the earliest time for a late mark. An old copy does not wait after a failure, because no program is followed until its mark.
+func (w *rollbackWatch) nextLate() time.Time {
+	if w.outdated {
+		return w.late.rested
 	}
-	return p.failed.Add(markRetry)
+	return w.late.next()
 }
 
-func (p *latePace) record(took time.Duration, failed bool) {
-	p.rested = time.Now().Add(max(markPause, p.rest.After(took, markRestFactor)))
-	p.failed = time.Time{}
-	if failed {
-		p.failed = time.Now()
-	}
-}
-
-// due reports whether a mark has waited long enough.
-func (p *latePace) due() bool { return !p.wake.IsZero() && !time.Now().Before(p.wake) }
+// lateIsDue reports whether a late mark has waited long enough.
+func (w *rollbackWatch) lateIsDue() bool { return !w.wake.IsZero() && !time.Now().Before(w.wake) }
 
 // noteRemovals asks for a late mark and revision if reports remove a key, because that key may return under another name.
 func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.ReportKeys) {
@@ -57,7 +40,7 @@ func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.Repor
 
 // markLate writes a late mark, if one is needed. The cluster must know the result of the last scan, because the names of an old copy would
 // count as changes afterwards. While such a copy has no new mark, markLate returns when to scan again. Other marks that wait leave the scan
-// settled, and set latePace.wake.
+// settled, and set rollbackWatch.wake.
 func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *hsm.Token) (again time.Time) {
 	w := &s.rollback
 	if w.own.Label == "" || !k.watchesRollback(k.h.State(), label, token) || k.marks.removing(label) {
@@ -77,7 +60,7 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 		return again
 	}
 
-	if !time.Now().Before(w.late.next(w.outdated)) {
+	if !time.Now().Before(w.nextLate()) {
 		took, err := k.writeLate(ctx, label, token, last, w, raise)
 		w.late.record(took, err != nil || last.Due)
 		if err == nil { // a full HSM is asked again when a scan is due anyway
@@ -88,9 +71,9 @@ func (k *Keys) markLate(ctx context.Context, label string, s *slotScan, token *h
 	}
 
 	if w.outdated {
-		return w.late.rested
+		return w.nextLate()
 	}
-	w.late.wake = w.late.next(false)
+	w.wake = w.nextLate()
 	return again
 }
 

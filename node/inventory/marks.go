@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
@@ -73,20 +72,12 @@ type markedSlot struct {
 	mark
 	covered map[string]bool
 	seen    fsm.KeyList // the node's keys in the replicated state when renewMark last had nothing left to do
-	next    time.Time   // the earliest time for the next mark by renewMark
-	rest    retry.Rest
+	pace    markPace    // of renewMark
 }
 
 func newMarks(h *acts.Host) *marks {
 	return &marks{h: h, known: map[string]*markedSlot{}, removals: map[string]int{}}
 }
-
-const (
-	markPause = time.Second // the shortest time between two marks of one kind
-	markRetry = time.Minute // the time until a token that has not kept a mark is asked again
-
-	markRestFactor = 20 // the pause after a mark, as a multiple of the time that it took; see retry.Rest
-)
 
 // of returns the mark of a slot, which it reads from the store on first use.
 func (m *marks) of(slot string) (*markedSlot, error) {
@@ -142,7 +133,7 @@ func (k *Keys) removing(slot string) (done func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	last.next = time.Time{} // no deletion can be followed until the next mark, so that does not wait
+	last.pace.skipPause() // no deletion can be followed until the next mark, so that does not wait
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -226,30 +217,21 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token, c
 		return again, err
 	}
 
-	if time.Now().Before(k.next) {
-		return k.next, nil
+	began := time.Now()
+	if began.Before(k.pace.next()) {
+		return k.pace.next(), nil
 	}
 
-	written, err := m.writePaced(ctx, label, token, k, known, current)
+	written, err := m.write(ctx, label, token, k, known, current)
+	k.pace.record(time.Since(began), err != nil)
 	if err != nil {
-		return k.next, fmt.Errorf("deletions on the token cannot be followed: %w", err)
+		return k.pace.next(), fmt.Errorf("deletions on the token cannot be followed: %w", err)
 	}
 	if !written {
-		return k.next, nil
+		return k.pace.next(), nil
 	}
 	k.seen = known
 	return again, nil
-}
-
-// writePaced calls write, and sets the earliest time for the next mark.
-func (m *marks) writePaced(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known fsm.KeyList, current bool) (written bool, err error) {
-	began := time.Now()
-	written, err = m.write(ctx, label, token, k, known, current)
-	k.next = time.Now().Add(max(markPause, k.rest.After(time.Since(began), markRestFactor)))
-	if err != nil {
-		k.next = time.Now().Add(markRetry)
-	}
-	return written, err
 }
 
 // forget drops removed keys from a mark. A key that comes back needs a new mark: the token may be restored from a copy that

@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -28,7 +30,8 @@ type rollbackWatch struct {
 	failures int               // how often in a row the module has exited, hung or had an internal error while it wrote a mark
 	compared string            // the outdated mark for which confirmMark has read all objects
 	foreign  string            // the mark whose revision the current state lacks; see adoptLater
-	late     latePace
+	late     markPace          // of markLate
+	wake     time.Time         // when a scan is needed for a late mark that waits; zero if none is
 }
 
 // A naming is what an old copy would take back of a key.
@@ -196,6 +199,40 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 
 	w.marked = changes
 	return nil
+}
+
+// reportLosses reports only the keys that are gone, while the other changes wait for their mark. The cluster would otherwise count on
+// copies that no longer exist.
+func (k *Keys) reportLosses(ctx context.Context, reports []*fsm.ReportKeys) error {
+	for _, r := range reports {
+		losses := lossesIn(r)
+		if len(losses.Remove) == 0 {
+			continue
+		}
+		if err := k.h.Apply(ctx, losses, k.h.Self()); err != nil {
+			return fmt.Errorf("reporting the keys that are gone: %w", err)
+		}
+	}
+	return nil
+}
+
+// lossesIn returns the part of a report that says which keys are no longer on the token, and why.
+func lossesIn(r *fsm.ReportKeys) *fsm.ReportKeys {
+	losses := &fsm.ReportKeys{Slot: r.Slot}
+	for _, fp := range r.Remove {
+		if slices.Contains(r.Identified, fp) || slices.Contains(r.OfDevice, fp) {
+			continue
+		}
+
+		losses.Remove = append(losses.Remove, fp)
+		if slices.Contains(r.Deleted, fp) {
+			losses.Deleted = append(losses.Deleted, fp)
+		}
+		if slices.Contains(r.Wiped, fp) {
+			losses.Wiped = append(losses.Wiped, fp)
+		}
+	}
+	return losses
 }
 
 // replaceMark writes a new mark. It is no error if the token cannot keep one, because that token must still report its changes.

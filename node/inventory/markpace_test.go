@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-func TestPaceOfLateMarks(t *testing.T) {
+func TestPaceOfMarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p latePace
+		var w rollbackWatch
 		for _, step := range []struct {
 			name            string
 			took            time.Duration
@@ -21,12 +21,20 @@ func TestPaceOfLateMarks(t *testing.T) {
 			{"a failure", time.Millisecond, true, markRetry, markPause},
 			{"a mark after a failure", time.Millisecond, false, markPause, markPause},
 		} {
-			p.record(step.took, step.failed)
-			pause := time.Until(p.next(false))
-			outdated := time.Until(p.next(true))
+			w.late.record(step.took, step.failed)
+			w.outdated = false
+			pause := time.Until(w.nextLate())
+			w.outdated = true
+			outdated := time.Until(w.nextLate())
 			if pause != step.pause || outdated != step.outdated {
 				t.Errorf("after %s, the pause is %v, and %v for an old copy", step.name, pause, outdated)
 			}
+		}
+
+		w.late.record(time.Second, true)
+		w.late.skipPause()
+		if w.late.next().After(time.Now()) {
+			t.Errorf("a skipped pause lasts until %v", w.late.next())
 		}
 	})
 }
