@@ -292,7 +292,7 @@ func (r *randomToken) compare(named []hsm.Key, done []hsm.Changed, may []uint) {
 
 		allowed := false
 		for i, k := range named {
-			allowed = allowed || (done[i].Err == nil && (r.belongs(h, was, k) || movedAsChain(was, is, k)))
+			allowed = allowed || (done[i].Err == nil && r.belongs(h, was, k))
 		}
 
 		if c := was[pkcs11.CKA_CLASS]; c == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) || c == hsmtest.Number(pkcs11.CKO_SECRET_KEY) {
@@ -325,17 +325,6 @@ func (r *randomToken) belongs(h uint, o hsmtest.Object, k hsm.Key) bool {
 	}
 	return (len(k.Public) > 0 && r.is[h] == string(k.Public)) ||
 		(len(k.Public) == 0 && o[pkcs11.CKA_CLASS] == hsmtest.Number(pkcs11.CKO_PRIVATE_KEY) && o[pkcs11.CKA_LABEL] == k.Label)
-}
-
-// movedAsChain reports whether a certificate had the ID of a private key, and has got another ID and nothing else.
-func movedAsChain(was, is hsmtest.Object, k hsm.Key) bool {
-	if k.Class != hsm.PrivateKey || was[pkcs11.CKA_CLASS] != hsmtest.Number(pkcs11.CKO_CERTIFICATE) || was[pkcs11.CKA_ID] != string(k.ID) {
-		return false
-	}
-
-	moved := maps.Clone(was)
-	moved[pkcs11.CKA_ID] = is[pkcs11.CKA_ID]
-	return maps.Equal(moved, is)
 }
 
 // difference names the attributes in which an object is another one now.

@@ -3,8 +3,8 @@ package hsm
 import "context"
 
 // Rename gives a key another CKA_ID and CKA_LABEL. Its public key object and its certificates get the same ID, and
-// the label where they had that of the key. Other certificates with the ID of a key pair, such as those of its CAs, get only
-// the ID, unless they are read-only or a second key has the old one. Give the key as it was listed: one whose object is another by now is
+// the label where they had that of the key. Certificates of its CAs that are stored with its ID get only
+// the new ID, unless they are read-only or a second key has the old one. Give the key as it was listed: one whose object is another by now is
 // refused. An ID that another key of the token has is BadInput. Both attributes may be changed after an object was
 // made (PKCS#11 3.1, sections 4.7 and 4.9), but a module need not allow it.
 func (t *Token) Rename(ctx context.Context, key Key, id []byte, label string) error {

@@ -1,6 +1,10 @@
 package hsm_test
 
 import (
+	"bytes"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"testing"
@@ -62,33 +66,63 @@ func TestRename(t *testing.T) {
 	})
 }
 
-// A CA's certificate that is stored with the ID of a key goes with it, and keeps its label. It stays if the key cannot be renamed.
+// A CA's certificate that is stored with the ID of a key goes with it, and keeps its label. It stays if the key cannot be renamed. The
+// certificate of an unrelated key always stays.
 func TestRenameTakesTheChain(t *testing.T) {
 	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "chain")
 	key := generate(t, tok, kinds[0], 1)
-	issuer := certificate(t, tok, generate(t, tok, kinds[1], 2))
+	ca := generate(t, tok, kinds[1], 2)
+	ca.Label = "CA"
+	issuer := certificate(t, tok, ca)
+	own := hsm.Certificate{ID: key.ID, Label: key.Label, DER: issue(t, tok, key, ca)}
+	ca.Label = "unrelated"
+	stray := certificate(t, tok, ca)
+	stray.ID = key.ID
 	issuer.ID = key.ID
 	issuer.Label = key.Label
-	if err := tok.StoreCertificates(t.Context(), []hsm.Certificate{issuer}); err != nil {
+	if err := tok.StoreCertificates(t.Context(), []hsm.Certificate{own, issuer, stray}); err != nil {
 		t.Fatal(err)
 	}
 
 	if err := tok.Rename(t.Context(), key, []byte{2}, "taken"); !errors.Is(err, hsm.BadInput) {
 		t.Fatalf("the ID of another key: %v", err)
 	}
-	if got := holds(t, tok); got != "certificate 01, private 01, private 02, public 01, public 02" {
+	if got := holds(t, tok); got != "certificate 01, certificate 01, certificate 01, private 01, private 02, public 01, public 02" {
 		t.Errorf("after a refusal: %s", got)
 	}
 
 	if err := tok.Rename(t.Context(), key, []byte{9}, "new"); err != nil {
 		t.Fatal(err)
 	}
-	if got := holds(t, tok); got != "certificate 09, private 02, private 09, public 02, public 09" {
+	if got := holds(t, tok); got != "certificate 01, certificate 09, certificate 09, private 02, private 09, public 02, public 09" {
 		t.Errorf("after the rename: %s", got)
 	}
-	if label := objects(t, tok).Certificates[0].Label; label != issuer.Label {
-		t.Errorf("the CA's certificate has the label %q", label)
+	for _, c := range objects(t, tok).Certificates {
+		if bytes.Equal(c.DER, issuer.DER) && (c.Label != issuer.Label || c.ID[0] != 9) {
+			t.Errorf("the CA's certificate has the label %q and the ID %x", c.Label, c.ID)
+		}
 	}
+}
+
+// issue returns a certificate for a key from a CA. Both have their labels as their names.
+func issue(t *testing.T, tok *hsm.Token, key, ca hsm.Key) []byte {
+	t.Helper()
+	signer, err := tok.Signer(ca)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	public, err := x509.ParsePKIXPublicKey(key.Public)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	named := func(k hsm.Key) *x509.Certificate { return &x509.Certificate{Subject: pkix.Name{CommonName: k.Label}} }
+	der, err := x509.CreateCertificate(rand.Reader, named(key), named(ca), public, signer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return der
 }
 
 // TestRenameOneOfTwo: of two keys with one ID, each takes only what is certainly its own.

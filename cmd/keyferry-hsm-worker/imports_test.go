@@ -15,7 +15,7 @@ var allowed = []string{
 	"github.com/fsnotify/fsnotify", // for the daemon's side of package hsm
 	"golang.org/x/crypto", "golang.org/x/sys", "golang.org/x/text",
 
-	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pubkey",
+	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pubkey", "internal/keys/issuers",
 	"internal/sys/files", "internal/sys/proc", "internal/sys/rawsock", "internal/sys/retry", "internal/sys/schsm", "internal/sys/softhsm",
 	"internal/sys/ckr", "internal/sys/progress", "internal/sys/tlv",
 }

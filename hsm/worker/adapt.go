@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/issuers"
 	"github.com/miekg/pkcs11"
 )
 
@@ -92,7 +93,7 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view objectMap, h pkcs11.Objec
 	}
 
 	own := view.companions(a.Key)
-	moving := slices.Concat(own, view.chainCertificates(a.Key, own))
+	moving := slices.Concat(own, view.chainCertificates(a.Key, own, a.Like))
 	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {
 		if !bytes.Equal(a.Like.ID, a.Key.ID) { // the key has kept its old ID, so its objects must get that back
 			w.restoreNames(s, view, moving)
@@ -149,18 +150,25 @@ func (w *worker) adaptNames(s pkcs11.SessionHandle, view objectMap, h pkcs11.Obj
 	return w.setNames(s, view, h, a.Like.ID, a.Like.Label)
 }
 
-// chainCertificates returns the certificates that have the ID of a key but are not among its companions (own), such as those of
-// its CAs. It returns none if another key has that ID too.
-func (v objectMap) chainCertificates(k hsm.Key, own []pkcs11.ObjectHandle) (list []pkcs11.ObjectHandle) {
+// chainCertificates returns the certificates of a key's CAs that are stored with its ID, unless another key has that ID too. own are the
+// key's companions, and like has the certificates that it is about to get. Any other certificate with the ID may be that of a lost key, and
+// programs would pair it with the wrong key if it moved.
+func (v objectMap) chainCertificates(k hsm.Key, own []pkcs11.ObjectHandle, like hsm.Incoming) []pkcs11.ObjectHandle {
 	if len(k.ID) == 0 || v.hasOtherKeyWithID(pkcs11.ObjectHandle(k.Ref.Handle), k.ID) {
 		return nil
 	}
+
+	var list []pkcs11.ObjectHandle
+	ders := issuers.WithID(like.Certificates, like.ID)
 	for h, o := range v {
-		if o.class == pkcs11.CKO_CERTIFICATE && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) && !slices.Contains(own, h) {
+		if o.class == pkcs11.CKO_CERTIFICATE && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) {
 			list = append(list, h)
+			ders = append(ders, o.values[pkcs11.CKA_VALUE])
 		}
 	}
-	return list
+
+	chain := issuers.ChainOf(k.Public, ders)
+	return slices.DeleteFunc(list, func(h pkcs11.ObjectHandle) bool { return slices.Contains(own, h) || !v[h].isCertificateIn(chain) })
 }
 
 func (o object) isCertificateIn(ders [][]byte) bool {

@@ -36,8 +36,8 @@ func (w *worker) rename(a hsm.RenameArgs) (hsm.KeysReply, error) {
 func (w *worker) renameWithChain(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key, a hsm.RenameArgs) error {
 	own := view.companions(k)
 	var chain []pkcs11.ObjectHandle
-	if k.Class == hsm.PrivateKey && len(k.Public) > 0 && !bytes.Equal(k.ID, a.ID) {
-		chain = view.chainCertificates(k, own)
+	if !bytes.Equal(k.ID, a.ID) {
+		chain = view.chainCertificates(k, own, hsm.Incoming{})
 	}
 
 	err := w.moveOthers(s, view, chain, hsm.Adaptation{Like: hsm.Incoming{Key: hsm.Key{ID: a.ID}}})

@@ -103,7 +103,8 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		f.names = f.names || d.Part == reconcile.PartID || d.Part == reconcile.PartLabel
 		f.follows = f.follows || d.Follows()
 		if d.Kind == reconcile.Disputed {
-			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
+			f.remedy = "The copies have had different names from the start, or since a token was restored, so none is changed automatically: " +
+				"rename the one that is wrong"
 		}
 		if d.Kind == reconcile.Disputed && d.Part == reconcile.PartPublic && !f.names && mine.Certificates > 0 {
 			f.remedy += ". If only the subject differs, import the key's certificate again on each node"

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/issuers"
 	"github.com/keyferry/keyferry/internal/sys/errs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -61,6 +62,11 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 
 	if err := checkNamesFree(k.h.State().Keys[slot], h, n); err != nil {
 		return err
+	}
+	if n.ID != h.ID {
+		if err := k.checkCertificatesWithID(ctx, slot, fingerprint, id); err != nil {
+			return err
+		}
 	}
 
 	rename := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
@@ -277,6 +283,28 @@ func checkNamesFree(held map[string]fsm.Inventory, h fsm.Held, n NewNames) error
 					node, n.ID, acts.Short(fp)))
 			}
 		}
+	}
+	return nil
+}
+
+// checkCertificatesWithID refuses a new ID that the certificate of another key has. Without a public key, nothing shows whose it is.
+func (k *Keys) checkCertificatesWithID(ctx context.Context, slot, fingerprint string, id []byte) error {
+	token, err := k.slots.Token(slot)
+	if err != nil {
+		return err
+	}
+
+	objects, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return err
+	}
+
+	key := keyforms.ByFingerprint(objects, []string{fingerprint})[fingerprint]
+	if key.Class != hsm.PrivateKey || len(key.Public) == 0 {
+		return nil
+	}
+	if err := issuers.CheckID(objects.Certificates, key, id); err != nil {
+		return acts.Refusing(errs.Mark(issuing.ErrID, "%v", err))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/issuers"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -183,7 +184,7 @@ func certificateOf(o fsm.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 
-// withRename returns the listing as it will be after a key is renamed. The certificates with its ID get the new ID.
+// withRename returns the listing as it will be after a key is renamed. The certificates of its chain that have its ID get the new one.
 func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
 	shared := false // another key has the same ID
@@ -196,9 +197,10 @@ func withRename(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 		}
 	}
 
+	chain := issuers.ChainOf(k.Public, issuers.WithID(o.Certificates, k.ID))
 	for i, c := range o.Certificates {
 		// An ID that is empty, or that another key has too, does not show whose certificate it is. Then only those for this key move.
-		if bytes.Equal(c.ID, k.ID) && ((len(k.ID) > 0 && !shared) || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
+		if bytes.Equal(c.ID, k.ID) && ((len(k.ID) > 0 && !shared && chain.Has(c.DER)) || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
 			o.Certificates[i].ID = to.id
 		}
 	}

@@ -105,7 +105,8 @@ func syncRoutes() []base.Route {
 // Functions returns what this package adds to the functions of templates.
 func Functions() template.FuncMap {
 	return template.FuncMap{
-		"sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
-		"travel":    newTravelChoice,
+		"sameToken":        func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
+		"strayCertificate": words.StrayCertificate,
+		"travel":           newTravelChoice,
 	}
 }

@@ -146,8 +146,8 @@ func keyCertificateRows(d api.GetKeyResponse, row func(...any)) {
 		}
 		row("Serial number", c.Serial)
 		row("Valid until", c.Until.Format("2006-01-02 15:04 UTC"))
-		if c.Foreign {
-			row("Warning", "this certificate is for another key")
+		if warning := words.StrayCertificate(d.Beside, c); warning != "" {
+			row("Warning", warning)
 		}
 	}
 	if d.Problem != "" {

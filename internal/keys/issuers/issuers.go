@@ -1,0 +1,74 @@
+// Package issuers tells the chain of a key from other certificates that have its ID. It is small, because the HSM worker contains it;
+// package certs verifies chains.
+package issuers
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// A Chain has the certificates of a key and those of its CAs, in DER.
+type Chain [][]byte
+
+// ChainOf returns those of the certificates that are for a public key, and their issuers by name.
+func ChainOf(public []byte, certificates [][]byte) Chain {
+	var chain Chain
+	bySubject := map[string][][]byte{}
+	for _, der := range certificates {
+		names, err := pubkey.CertificateNames(der)
+		if err != nil {
+			continue
+		}
+
+		key, err := pubkey.OfCertificate(der)
+		if err == nil && bytes.Equal(key.DER(), public) {
+			chain = append(chain, der)
+		} else {
+			bySubject[string(names.Subject)] = append(bySubject[string(names.Subject)], der)
+		}
+	}
+
+	for i := 0; i < len(chain); i++ { // the chain grows during the loop
+		names, err := pubkey.CertificateNames(chain[i])
+		if err != nil || bytes.Equal(names.Subject, names.Issuer) { // an earlier key may have had the name of a self-signed certificate
+			continue
+		}
+
+		chain = append(chain, bySubject[string(names.Issuer)]...)
+		delete(bySubject, string(names.Issuer))
+	}
+	return chain
+}
+
+// WithID returns the certificates that have one of the IDs, in DER.
+func WithID(certificates []hsm.Certificate, ids ...[]byte) [][]byte {
+	var ders [][]byte
+	for _, c := range certificates {
+		if slices.ContainsFunc(ids, func(id []byte) bool { return bytes.Equal(c.ID, id) }) {
+			ders = append(ders, c.DER)
+		}
+	}
+	return ders
+}
+
+// CheckID refuses an ID for a key pair if the token has a certificate with that ID which is not in the key's chain. Programs would pair the
+// two, and make signatures that do not verify. A key that is yet to be generated is the zero Key.
+func CheckID(certificates []hsm.Certificate, key hsm.Key, id []byte) error {
+	chain := ChainOf(key.Public, WithID(certificates, key.ID, id))
+	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) && !chain.Has(c.DER) })
+	if i < 0 || len(id) == 0 {
+		return nil
+	}
+
+	return fmt.Errorf("the certificate %.80q has the ID %x, and programs would take it for the certificate of this key: "+
+		"choose another ID, or first remove that certificate from the token", certificates[i].Label, id)
+}
+
+// Has reports whether a certificate is in the chain.
+func (c Chain) Has(der []byte) bool {
+	return slices.ContainsFunc(c, func(member []byte) bool { return bytes.Equal(member, der) })
+}
