@@ -49,6 +49,17 @@ func TestRemovingAToken(t *testing.T) {
 	}
 }
 
+func TestRemovingAKeyFromATokenThatLooksLikeAnother(t *testing.T) {
+	withSerial := func(s *fsm.State, node, serial string) *fsm.State {
+		return withSeat(s, node, func(seat *fsm.Seat) { *seat = fsm.Seat{Node: node, State: fsm.Active, Serial: serial} })
+	}
+
+	for serial, want := range map[string]string{"1": "same serial number", "2": ""} {
+		s := withSerial(withSerial(healthy(2), "node1", "1"), "node2", serial)
+		checkSays(t, dryRun(t, s, act("key.remove-here")), Keys, "node2 may lose the key too", want)
+	}
+}
+
 func TestAStolenNodeCannotDelayItsRemoval(t *testing.T) {
 	declare := &fsm.RemoveNode{Node: "node3", Stolen: true}
 	seen := dryRun(t, healthy(3), declare)

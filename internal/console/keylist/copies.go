@@ -138,6 +138,8 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 	case !k.Single():
 	case len(k.Unverified) > 0: // other tokens have a key of this name, which may be another key
 		list = append(list, "Matches by name only")
+	case k.LookalikeWords() != "":
+		list = append(list, words.And(k.Counted())+" count as one copy")
 	case len(k.Counted()) > 1: // these nodes all see the same token
 		list = append(list, "One copy on "+words.And(k.Counted()))
 	default:

@@ -28,6 +28,8 @@ type ConflictView struct {
 	Closed bool          // the slot, here: nothing can be done on this node
 	Fixed  bool          // the module here cannot rename keys
 	Same   []string      // other nodes that see the token of this one
+
+	Lookalikes []string // other nodes that may see it; see fsm.Slot.Lookalikes
 }
 
 // A conflictSide is one of the two keys.
@@ -65,6 +67,7 @@ func conflictPage(c *base.Call) error {
 // ConflictPageOf returns the page of two keys that conflict.
 func ConflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *base.Form) base.Page {
 	v := ConflictView{KeyConflict: k, Node: s.Node, Slot: k.Keys[0].Slot, Same: coverage.SameToken(s.State.Slots[k.Keys[0].Slot], s.Node)}
+	v.Lookalikes = s.State.Slots[v.Slot].Lookalikes()[s.Node]
 	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == fsm.Active })
 	v.Fixed = slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.FixedKeys })
 	for i := range k.Keys {
