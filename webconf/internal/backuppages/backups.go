@@ -194,11 +194,25 @@ func confirmRecoveryCode(c *base.Call) error {
 		next = "/new-slot"
 	}
 
-	effect := "Nodes now create backups."
-	if s := c.Member.State(); s.Cluster.Next != nil || !catalog.Possible(s) {
-		effect = "It has not confirmed the new owner of the cluster: enter it again once all nodes have their new certificates, or backups stop."
+	done := "The recovery code is correct."
+	if warning := ownerWarning(c.Member.State()); warning != "" {
+		c.Warn(warning)
+	} else {
+		done += " Nodes now create backups."
 	}
-	return c.Done(next, "The recovery code is correct. "+effect+" Check value: "+fsm.CheckValue(now))
+	return c.Done(next, done+" Check value: "+fsm.CheckValue(now))
+}
+
+// ownerWarning returns a warning if the recovery code that was just entered has not confirmed the new owner, or "".
+func ownerWarning(s *fsm.State) string {
+	switch {
+	case s.Cluster.Next != nil:
+		return "The owner of the cluster is being replaced, and the new owner has yet to certify " + words.And(s.Awaited()) + ". " +
+			"Once it has, automatic backups stop until you enter the recovery code again."
+	case !catalog.Possible(s):
+		return "The owner of the cluster was replaced just after you entered the recovery code. Automatic backups stop until you enter it again."
+	}
+	return ""
 }
 
 type disabledAccountsView struct {
