@@ -56,6 +56,7 @@ type View struct {
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
+	Futile   bool   `json:"-"`                  // the action would be refused even with its approvals, and Notes says why; not in lists
 
 	Approved  bool `json:"approved"`   // it has its approvals, and waits for the requester to repeat the action
 	Repeats   bool `json:"repeats"`    // whether the requester must repeat the action once it is approved
@@ -107,8 +108,10 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
 	if v.State == fsm.ApprovalWaiting {
-		v.Notes = append(v.Notes, consequences(s, approval)...)
 		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
+		v.Notes = append(v.Notes, consequences(s, approval)...)
+		reset, resets := approval.Asks().(*fsm.ResetPassword)
+		v.Futile = resets && s.LastApprover(reset.Name)
 		if remove, _ := approval.Asks().(*fsm.RemoveNode); remove != nil && remove.Node == a.h.Name() {
 			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
 		}

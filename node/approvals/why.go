@@ -90,8 +90,9 @@ func lastApproverNote(s *fsm.State, name string) string {
 	if !s.LastApprover(name) {
 		return ""
 	}
-	return fmt.Sprintf("This will be refused even if it is approved: the policies need %[1]s as an approver, and a temporary password approves nothing. "+
-		"If %[1]s can still log in, such as with a passkey or a certificate, add another approver with their approval, and then ask again. "+
+	return fmt.Sprintf("This will be refused even if it is approved: the policies need %[1]s as an approver, "+
+		"and an account with a temporary password cannot approve. "+
+		"If %[1]s can still log in, for example with a passkey, add another approver, let %[1]s approve that, and then ask again. "+
 		`Otherwise see "If an approver cannot log in" in docs/reference/roles-and-policies.md.`, name)
 }
 

@@ -11,8 +11,8 @@ import (
 type BrokenSet struct{ Slot, Why string }
 
 // escrowGap does not name the other slot, which may be isolated.
-const escrowGap = "its keys are in escrow, and one person could take them through the slot that has the master escrow key: " +
-	"first switch the set on for that slot"
+const escrowGap = "its keys are in escrow, and one person could take them through the slot that has the master escrow key. " +
+	"To prevent that, first switch the two-person rule on for the slot with the master key"
 
 // BrokenSets returns the sets of slots that hold in before, and not in after. It conceals the labels that are hidden.
 func BrokenSets(before, after *fsm.State, hidden access.Hidden) (list []BrokenSet) {
