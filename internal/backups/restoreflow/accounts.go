@@ -20,13 +20,13 @@ func (r *round) waitingForAccount(a Action, why string, helps func(fsm.Account) 
 	return step
 }
 
-// missingApprovers says whose accounts a request for approval needs back, or returns "" if enough approvers can log in.
-func (r *round) missingApprovers(id string) string {
+// withDisabledApprovers adds to a step whose accounts its request for approval needs back, if too few approvers can log in.
+func (r *round) withDisabledApprovers(step Step) Step {
 	s := r.s.Whole()
-	names := s.DisabledApprovers(s.Approvals[id])
-	if len(names) == 0 {
-		return ""
+	step.DisabledApprovers = s.DisabledApprovers(s.Approvals[step.Approval])
+	if len(step.DisabledApprovers) > 0 {
+		step.Text += " Too few approvers can log in, because the restore has disabled " + text.And(step.DisabledApprovers) + ". " +
+			"A security officer must first enable enough of them in WebConf."
 	}
-	return "too few approvers can log in, because the restore has disabled " + text.And(names) +
-		": a security officer has to enable enough of them in WebConf first"
+	return step
 }

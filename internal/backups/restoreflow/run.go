@@ -2,7 +2,6 @@ package restoreflow
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -223,10 +222,11 @@ func (r *round) after(step Step, a attempt) Step {
 			step.Need = Approval
 			step.Approval = a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
-			a.problem = cmp.Or(request.Stalled, r.missingApprovers(a.approval))
+			a.problem = request.Stalled
 			if r.actor.Kind == fsm.ByConsole {
 				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
 			}
+			step = r.withDisabledApprovers(step)
 		case err == nil && request.Result != "":
 			a.problem = fmt.Sprintf("its request for approval is %s (%s): continue to ask again", request.State, request.Result)
 		default:

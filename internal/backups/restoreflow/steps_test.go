@@ -195,7 +195,7 @@ func TestTokenIsDoneWhenItHasTheKeysOfOtherNodes(t *testing.T) {
 func TestRequestWhoseApproversAreDisabled(t *testing.T) {
 	t.Parallel()
 	officer := []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}
-	for needs, want := range map[int]string{1: "", 2: "the restore has disabled ben and dan:"} {
+	for needs, want := range map[int]string{1: "", 2: "the restore has disabled ben and dan."} {
 		s := restored(lostCluster(rootKey))
 		s.Policies = map[string]fsm.Policy{"backup.restore": {Act: "backup.restore", Needs: needs, Role: fsm.SecurityOfficer}}
 		s.Accounts["ben"] = fsm.Account{Name: "ben", Disabled: true, Roles: officer}
@@ -205,7 +205,7 @@ func TestRequestWhoseApproversAreDisabled(t *testing.T) {
 		s.Backup.After.Closed = []string{"ben", "dan", "eve"}
 		s.Approvals = map[string]fsm.Approval{"keys": {ID: "keys", Kind: new(fsm.BeginAct).Kind(), Act: "backup.restore", Asker: cleo}}
 
-		got := newMember(t, s).round().missingApprovers("keys")
+		got := newMember(t, s).round().withDisabledApprovers(Step{Approval: "keys"}).Text
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("with a policy that needs %d: %q", needs, got)
 		}

@@ -40,6 +40,8 @@ type Step struct {
 
 	InWebConf bool `json:"in_webconf,omitempty"` // the account that it waits for cannot be enabled from the command line
 
+	DisabledApprovers []string `json:"disabled_approvers,omitempty"` // the request that it waits for needs some of these accounts back
+
 	do   func(context.Context) error
 	from *file    // of an import
 	keys []string // its fingerprints

@@ -12,9 +12,10 @@ import (
 
 // A restoreStep is what "keyferry cluster restore" says about a slot.
 type restoreStep struct {
-	Slot, State, Action, Need, Approval string
-	Problems                            []string
-	Outdated                            bool
+	Slot, State, Action, Need, Approval, Text string
+	Problems                                  []string
+	DisabledApprovers                         []string `json:"disabled_approvers"`
+	Outdated                                  bool
 }
 
 // restoreGuided restores the cluster with one command, which it repeats after doing what that asks for.
@@ -169,11 +170,11 @@ func (w *world) approveStep(m *machine, s restoreStep) error {
 		if !w.people[name].disabled || !r.awaits(name) {
 			continue
 		}
-		if len(s.Problems) == 0 {
+		if len(s.DisabledApprovers) == 0 {
 			return w.broken(restoreFails, "it does not say that its approvers are disabled: %+v", s)
 		}
 
-		w.note("    %s", strings.Join(s.Problems, " "))
+		w.note("    %s", s.Text)
 		if err := w.enableMeanwhile(m, name); err != nil {
 			return err
 		}

@@ -154,13 +154,17 @@ func stepLink(s restoreflow.Step) base.Crumb {
 		}[s.Action], base.Crumb{Text: "Show slot", Path: paths.Slot(s.Slot)})
 	}
 
+	need := s.Need
+	if len(s.DisabledApprovers) > 0 {
+		need = restoreflow.Account
+	}
 	return map[restoreflow.Need]base.Crumb{
 		restoreflow.Module:   {Text: "Show modules", Path: "/hsm/modules"},
 		restoreflow.Account:  {Text: "Enable accounts", Path: "/backups/accounts"},
 		restoreflow.Approval: {Text: "Show request", Path: paths.Approval(s.Approval)},
 		restoreflow.Decision: {Text: "Dismiss keys", Path: paths.Checklist + "#item-keys"},
 		restoreflow.Files:    {Text: "Dismiss keys", Path: paths.Checklist + "#item-keys"},
-	}[s.Need]
+	}[need]
 }
 
 // FlowPageOf returns the page on which a node of a restored cluster gets its slots and keys.
