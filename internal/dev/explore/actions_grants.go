@@ -259,7 +259,12 @@ func (w *world) revokeMachines() error {
 				return err
 			}
 		}
-		if err := w.revoke(w.first(), name); err != nil {
+
+		err := w.revoke(w.first(), name)
+		if refused(err) && !slices.Contains(w.seatedSlots(), c.slot) { // the client has ended with its slot
+			c.credential.end("revoked")
+			delete(w.clients, name)
+		} else if err != nil {
 			return err
 		}
 	}

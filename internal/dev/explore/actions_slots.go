@@ -50,11 +50,25 @@ func closable(_ *world, t target) bool {
 	return t.m.open(t.slot) && (t.m.seats[t.slot].mode == "manual" || t.m.shared(t.slot))
 }
 
-// createSlot creates a new token. People have the code of the first slot, and the node has that of the second.
+// createSlot creates a new token. People have the code of the first slot, and the node has that of the second, unless a policy
+// allows only manual mode.
 func (w *world) createSlot(m *machine, slot string) error {
+	err := w.createInMode(m, slot, slot != slotNames[0])
+	if refused(err) && strings.Contains(err.Error(), "in manual mode, then request") {
+		err = w.createInMode(m, slot, false)
+	}
+	if err != nil {
+		return err
+	}
+
+	m.seats[slot] = &seat{code: slotCode}
+	return w.admit(m, slot)
+}
+
+func (w *world) createInMode(m *machine, slot string, generated bool) error {
 	input := slotCode
 	flags := []string{"--mode", "manual"}
-	if slot != slotNames[0] {
+	if generated {
 		input = ""
 		flags = []string{"--mode", "generated", "--open-alone"}
 	}
@@ -66,11 +80,8 @@ func (w *world) createSlot(m *machine, slot string) error {
 		}
 	}
 
-	if _, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...); err != nil {
-		return err
-	}
-	m.seats[slot] = &seat{code: slotCode}
-	return w.admit(m, slot)
+	_, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)
+	return err
 }
 
 func (w *world) closeSlot(m *machine, slot string, flags ...string) error {
