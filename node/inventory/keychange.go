@@ -303,7 +303,7 @@ func (k *Keys) checkCertificatesWithID(ctx context.Context, slot, fingerprint st
 	if key.Class != hsm.PrivateKey || len(key.Public) == 0 {
 		return nil
 	}
-	if err := issuers.CheckID(objects.Certificates, key, id); err != nil {
+	if err := issuers.CheckID(objects.Certificates, key.Public, id); err != nil {
 		return acts.Refusing(errs.Mark(issuing.ErrID, "%v", err))
 	}
 	return nil

@@ -206,7 +206,7 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 func (k *Keys) reportLosses(ctx context.Context, reports []*fsm.ReportKeys) error {
 	for _, r := range reports {
 		losses := lossesIn(r)
-		if len(losses.Remove) == 0 {
+		if len(losses.Remove) == 0 || !k.h.Cluster.Status().Quorum {
 			continue
 		}
 		if err := k.h.Apply(ctx, losses, k.h.Self()); err != nil {

@@ -201,7 +201,7 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 	}
 
 	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
-	err = i.add(ctx, token, slot, "a key was imported", act, spec, false, func(ctx context.Context) error {
+	err = i.add(ctx, token, slot, "a key was imported", act, spec, key.Public, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		// Find this out before the import. It decides whether the key may be destroyed again if escrow fails.
 		known := n.Escrow && i.knownBefore(ctx, slot, token, o, key)

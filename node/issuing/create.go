@@ -192,7 +192,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	act.Claims = keyforms.NameClaims(spec.Label, nil) // also while some nodes do not know Reserves
-	err = i.add(ctx, token, slot, "a key was created", act, spec, !spec.Secret(), func(ctx context.Context) error {
+	err = i.add(ctx, token, slot, "a key was created", act, spec, nil, func(ctx context.Context) error {
 		if key, err = token.Generate(ctx, spec); errors.Is(err, hsm.BadInput) {
 			return acts.Refusing(err)
 		} else if err != nil {
@@ -208,18 +208,18 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 }
 
 // add is change for an act that adds a key with the names in spec. It checks them before the act, so that nobody approves it in vain,
-// and again within it, when no other act can take them. newPair says that no certificate can be for the key yet.
-func (i *Issuing) add(ctx context.Context, token *hsm.Token, slot, what string, act acts.Act, spec hsm.KeySpec, newPair bool,
+// and again within it, when no other act can take them. public is the public key of a pair that is imported.
+func (i *Issuing) add(ctx context.Context, token *hsm.Token, slot, what string, act acts.Act, spec hsm.KeySpec, public []byte,
 	f func(context.Context) error) error {
 	if err := newkeys.Check(i.h.State(), slot, i.h.Name()); err != nil && !spec.Secret() {
 		return err
 	}
-	if err := i.checkNamesFree(ctx, token, slot, spec, newPair); err != nil {
+	if err := i.checkNamesFree(ctx, token, slot, spec, public); err != nil {
 		return err
 	}
 	act.Reserves = keyforms.NameClaims(spec.Label, spec.ID)
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error {
-		if err := i.checkNamesFree(ctx, token, slot, spec, newPair); err != nil {
+		if err := i.checkNamesFree(ctx, token, slot, spec, public); err != nil {
 			return err
 		}
 		return f(ctx)
@@ -271,8 +271,9 @@ func ParseID(text string) ([]byte, error) {
 	return id, nil
 }
 
-// checkNamesFree refuses names that another key of the slot has, on this token or on another node. For newPair, see add.
-func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot string, spec hsm.KeySpec, newPair bool) error {
+// checkNamesFree refuses names that another key of the slot has, on this token or on another node. A key pair may not get the
+// ID of an unrelated certificate either. For public, see add.
+func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot string, spec hsm.KeySpec, public []byte) error {
 	taken := func(node, label string, id string) error {
 		switch {
 		case label == spec.Label:
@@ -303,10 +304,10 @@ func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot str
 		}
 	}
 
-	if !newPair {
+	if spec.Secret() {
 		return nil
 	}
-	if err := issuers.CheckID(objects.Certificates, hsm.Key{}, spec.ID); err != nil {
+	if err := issuers.CheckID(objects.Certificates, public, spec.ID); err != nil {
 		return idError{acts.Refusing(err)}
 	}
 	return nil

@@ -147,7 +147,9 @@ func (c *comparison) listRemovedKey(act *fsm.BeginAct) {
 	if others := slices.DeleteFunc(slices.Clone(seeing), func(node string) bool { return node == here }); len(others) > 0 {
 		c.add(Keys, "Slot "+act.Slot, "The key is also removed from %s, because that is the same token.", text.Some(others, maxNames))
 	}
-	if alike := c.Before.Slots[act.Slot].Lookalikes()[here]; len(alike) > 0 {
+
+	alike := slices.DeleteFunc(c.Before.Slots[act.Slot].Lookalikes()[here], func(node string) bool { return slices.Contains(seeing, node) })
+	if len(alike) > 0 {
 		c.add(Keys, text.Some(alike, maxNames)+" may lose the key too", "The tokens have the same serial number, so they may be one token.")
 	}
 	if act.Detail != "" {

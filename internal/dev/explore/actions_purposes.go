@@ -86,12 +86,12 @@ func (w *world) passLabel(k *key) {
 // hasIssuerID reports whether the key's ID also finds an issuer's certificate, which a client cannot rename. Other IDs are short.
 func (k *key) hasIssuerID() bool { return len(k.id) == 2*sha1.Size }
 
-// takeIssuerID gives a key the ID with which the certificate of an issuer is stored.
+// takeIssuerID gives a key the ID with which the certificate of an issuer is stored. That is refused unless it has certified the key.
 func (w *world) takeIssuerID(t target) error {
 	id := w.issuers[t.slot]
-	delete(w.issuers, t.slot)
 	err := w.onKey(t, "key.rename", "rename", "--id", id)
 	if err == nil {
+		delete(w.issuers, t.slot)
 		t.k.id = id
 	}
 	return err

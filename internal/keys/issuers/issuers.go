@@ -34,7 +34,8 @@ func ChainOf(public []byte, certificates [][]byte) Chain {
 
 	for i := 0; i < len(chain); i++ { // the chain grows during the loop
 		names, err := pubkey.CertificateNames(chain[i])
-		if err != nil || bytes.Equal(names.Subject, names.Issuer) { // an earlier key may have had the name of a self-signed certificate
+		// A self-signed certificate ends the chain: another one with its name may belong to an earlier key.
+		if err != nil || bytes.Equal(names.Subject, names.Issuer) {
 			continue
 		}
 
@@ -44,11 +45,11 @@ func ChainOf(public []byte, certificates [][]byte) Chain {
 	return chain
 }
 
-// WithID returns the certificates that have one of the IDs, in DER.
-func WithID(certificates []hsm.Certificate, ids ...[]byte) [][]byte {
+// WithID returns the certificates that have an ID, in DER.
+func WithID(certificates []hsm.Certificate, id []byte) [][]byte {
 	var ders [][]byte
 	for _, c := range certificates {
-		if slices.ContainsFunc(ids, func(id []byte) bool { return bytes.Equal(c.ID, id) }) {
+		if bytes.Equal(c.ID, id) {
 			ders = append(ders, c.DER)
 		}
 	}
@@ -56,16 +57,25 @@ func WithID(certificates []hsm.Certificate, ids ...[]byte) [][]byte {
 }
 
 // CheckID refuses an ID for a key pair if the token has a certificate with that ID which is not in the key's chain. Programs would pair the
-// two, and make signatures that do not verify. A key that is yet to be generated is the zero Key.
-func CheckID(certificates []hsm.Certificate, key hsm.Key, id []byte) error {
-	chain := ChainOf(key.Public, WithID(certificates, key.ID, id))
+// two, and make signatures that do not verify. public is nil for a key that is yet to be generated.
+func CheckID(certificates []hsm.Certificate, public, id []byte) error {
+	if len(id) == 0 || len(WithID(certificates, id)) == 0 {
+		return nil
+	}
+
+	var all [][]byte
+	for _, c := range certificates {
+		all = append(all, c.DER)
+	}
+
+	chain := ChainOf(public, all)
 	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) && !chain.Has(c.DER) })
-	if i < 0 || len(id) == 0 {
+	if i < 0 {
 		return nil
 	}
 
 	return fmt.Errorf("the certificate %.80q has the ID %x, and programs would take it for the certificate of this key: "+
-		"choose another ID, or first remove that certificate from the token", certificates[i].Label, id)
+		"choose another ID, or first remove that certificate from the token with your own tools", certificates[i].Label, id)
 }
 
 // Has reports whether a certificate is in the chain.

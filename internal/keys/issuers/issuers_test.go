@@ -40,20 +40,19 @@ func TestCheckID(t *testing.T) {
 	leaf, leafKey := certificate(t, "www", "ca")
 	stored := []hsm.Certificate{{ID: []byte("ca"), DER: ca}, {ID: []byte("mail"), DER: lost}, {ID: []byte("www"), DER: leaf}, {DER: ca}}
 
-	key := hsm.Key{ID: []byte("www"), Public: leafKey}
 	for name, c := range map[string]struct {
-		key     hsm.Key
+		public  []byte
 		id      string
 		refused bool
 	}{
-		"a free ID":                        {key, "free", false},
-		"the ID of its CA":                 {key, "ca", false},
-		"the ID of another certificate":    {key, "mail", true},
-		"the ID of its own certificate":    {hsm.Key{ID: []byte("moved"), Public: lostKey}, "mail", false},
-		"a new key with the ID of a CA":    {hsm.Key{}, "ca", true},
-		"a new key whose device has no ID": {hsm.Key{}, "", false},
+		"a free ID":                        {leafKey, "free", false},
+		"the ID of its CA":                 {leafKey, "ca", false},
+		"the ID of another certificate":    {leafKey, "mail", true},
+		"the ID of its own certificate":    {lostKey, "mail", false},
+		"a new key with the ID of a CA":    {nil, "ca", true},
+		"a new key whose device has no ID": {nil, "", false},
 	} {
-		if err := CheckID(stored, c.key, []byte(c.id)); (err != nil) != c.refused {
+		if err := CheckID(stored, c.public, []byte(c.id)); (err != nil) != c.refused {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -29,7 +29,7 @@ type ConflictView struct {
 	Fixed  bool          // the module here cannot rename keys
 	Same   []string      // other nodes that see the token of this one
 
-	Lookalikes []string // other nodes that may see it; see fsm.Slot.Lookalikes
+	Lookalikes []string // further nodes that may see it; see fsm.Slot.Lookalikes
 }
 
 // A conflictSide is one of the two keys.
@@ -67,7 +67,7 @@ func conflictPage(c *base.Call) error {
 // ConflictPageOf returns the page of two keys that conflict.
 func ConflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *base.Form) base.Page {
 	v := ConflictView{KeyConflict: k, Node: s.Node, Slot: k.Keys[0].Slot, Same: coverage.SameToken(s.State.Slots[k.Keys[0].Slot], s.Node)}
-	v.Lookalikes = s.State.Slots[v.Slot].Lookalikes()[s.Node]
+	v.Lookalikes = slices.DeleteFunc(s.State.Slots[v.Slot].Lookalikes()[s.Node], func(node string) bool { return slices.Contains(v.Same, node) })
 	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == fsm.Active })
 	v.Fixed = slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.FixedKeys })
 	for i := range k.Keys {
