@@ -12,8 +12,8 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-// A key has the ID of a lost key, whose certificate is still there. When the key gets another ID, that certificate stays on all nodes, and
-// no key is given its ID.
+// A key has the ID of a lost key, whose certificate is still there. The key can get its own certificate. When it gets another ID, the
+// other certificate stays on all nodes, and no key is given that ID.
 func TestCertificateOfALostKeyStays(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
@@ -34,6 +34,12 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 		return ids
 	}
 	nodetest.Eventually(t, "node2 has the certificate", func() bool { return len(idsOn(r.members[1])) == 1 })
+
+	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA"}}
+	nodetest.Eventually(t, "node2 has reported it", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).Certificates == 1 })
+	if _, err := first.Issuing.Certify(t.Context(), console, "zones", fp, order); err != nil {
+		t.Fatalf("the key's first certificate: %v", err)
+	}
 
 	if err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{ID: "02"}); err != nil {
 		t.Fatal(err)

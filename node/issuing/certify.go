@@ -195,7 +195,7 @@ func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
 }
 
 // certifiedOn returns another node on which the key has a certificate, which may be too new to have been copied here. The placeholder that
-// this node has too does not count.
+// this node has too does not count, and neither does the certificate of another key.
 func (h tokenKey) certifiedOn() string {
 	var known fsm.Certs
 	if h.placeholder != nil {
@@ -205,6 +205,10 @@ func (h tokenKey) certifiedOn() string {
 	held := h.node.h.State().Keys[h.slot]
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		other := held[node].List().Get(keyforms.Fingerprint(h.key))
+		summaries := other.Summaries.Items() // its own come first
+		if len(summaries) > 0 && summaries[0].Foreign {
+			continue
+		}
 		if node != h.node.h.Name() && other.Certificates > 0 && (known == "" || other.Certs != known) {
 			return node
 		}

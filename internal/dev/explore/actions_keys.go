@@ -236,9 +236,10 @@ func (w *world) importCertificate(t target) error {
 		return err
 	}
 
+	delete(w.issuers, t.k.fingerprint)
 	switch t.how {
 	case "chain":
-		w.issuers[t.slot] = hex.EncodeToString(issuer.SubjectKeyId)
+		w.issuers[t.k.fingerprint] = hex.EncodeToString(issuer.SubjectKeyId)
 	case "server":
 		t.k.use = "" // the person has confirmed what that changes
 	}

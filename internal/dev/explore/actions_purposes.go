@@ -3,6 +3,7 @@ package explore
 import (
 	"crypto/sha1"
 	"slices"
+	"strings"
 )
 
 // purposeActions change what access to a key depends on: its purpose, and names that already mean something.
@@ -12,7 +13,7 @@ func purposeActions() []action {
 			when: func(w *world, t target) bool { return w.program.has("purpose") && t.k.usable() && t.k.use != t.how }},
 		{name: "move-label", weight: 16, takes: seatOfKey | aClient | aNumber, when: labelMovable, run: (*world).moveLabel},
 		{name: "take-issuer-id", weight: 12, takes: seatOfKey, run: (*world).takeIssuerID,
-			when: func(w *world, t target) bool { return isCurrent(w, t) && w.issuers[t.slot] != "" }},
+			when: func(w *world, t target) bool { return isCurrent(w, t) && w.issuers[t.k.fingerprint] != "" }},
 	}
 }
 
@@ -86,12 +87,15 @@ func (w *world) passLabel(k *key) {
 // hasIssuerID reports whether the key's ID also finds an issuer's certificate, which a client cannot rename. Other IDs are short.
 func (k *key) hasIssuerID() bool { return len(k.id) == 2*sha1.Size }
 
-// takeIssuerID gives a key the ID with which the certificate of an issuer is stored. That is refused unless it has certified the key.
+// takeIssuerID gives a key the ID with which the certificate of its issuer is stored. If Keyferry refuses that, a program does it.
 func (w *world) takeIssuerID(t target) error {
-	id := w.issuers[t.slot]
+	id := w.issuers[t.k.fingerprint]
+	delete(w.issuers, t.k.fingerprint)
 	err := w.onKey(t, "key.rename", "rename", "--id", id)
+	if refused(err) && strings.Contains(err.Error(), "take it for the certificate of this key") {
+		_, err = w.asProgram(t.m, t.slot, call{Do: rename, ID: unhex(t.k.id), Label: t.k.label, NewID: unhex(id)})
+	}
 	if err == nil {
-		delete(w.issuers, t.slot)
 		t.k.id = id
 	}
 	return err

@@ -161,7 +161,7 @@ type world struct {
 	lists       map[int][]grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
 	approvers   []string          // the people who have approved a request since lists was read
 	abandoned   []string          // requests that may still wait, but that nobody approves
-	issuers     map[string]string // the ID of the newest issuer's certificate, by slot
+	issuers     map[string]string // by fingerprint: the ID of the issuer's certificate that was imported with the key's
 
 	crls map[string]*crlRecord // the revocation lists of each key, by the key's fingerprint
 

@@ -56,21 +56,11 @@ func WithID(certificates []hsm.Certificate, id []byte) [][]byte {
 	return ders
 }
 
-// CheckID refuses an ID for a key pair if the token has a certificate with that ID which is not in the key's chain. Programs would pair the
-// two, and make signatures that do not verify. public is nil for a key that is yet to be generated.
+// CheckID refuses an ID for a key pair if the token has certificates with that ID, and none of them is for the key. Programs would pair the
+// wrong two, and make signatures that do not verify. public is nil for a key that is yet to be generated.
 func CheckID(certificates []hsm.Certificate, public, id []byte) error {
-	if len(id) == 0 || len(WithID(certificates, id)) == 0 {
-		return nil
-	}
-
-	var all [][]byte
-	for _, c := range certificates {
-		all = append(all, c.DER)
-	}
-
-	chain := ChainOf(public, all)
-	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) && !chain.Has(c.DER) })
-	if i < 0 {
+	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) })
+	if len(id) == 0 || i < 0 || len(ChainOf(public, WithID(certificates, id))) > 0 {
 		return nil
 	}
 

@@ -46,7 +46,7 @@ func TestCheckID(t *testing.T) {
 		refused bool
 	}{
 		"a free ID":                        {leafKey, "free", false},
-		"the ID of its CA":                 {leafKey, "ca", false},
+		"the ID of its CA":                 {leafKey, "ca", true},
 		"the ID of another certificate":    {leafKey, "mail", true},
 		"the ID of its own certificate":    {lostKey, "mail", false},
 		"a new key with the ID of a CA":    {nil, "ca", true},

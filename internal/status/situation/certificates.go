@@ -38,6 +38,7 @@ type certifiedKey struct {
 	copies             []fsm.Held // one for each set of certificates; only until finish
 	reported           KeyCertificates
 	unreported         []string // digests of the certificates that no report describes
+	foreign            bool     // some node stores it with the certificate of another key
 }
 
 // add takes one node's record of the key. Of records with the same certificates, it keeps the one that was changed last, with the
@@ -70,6 +71,7 @@ func (k *certifiedKey) finish() {
 	latest := slices.MaxFunc(k.copies, func(a, b fsm.Held) int { return a.StoredSince.Compare(b.StoredSince) })
 	k.label = KeyName(coverage.KeyName{ID: latest.ID, Label: latest.Label, Fingerprint: k.fingerprint})
 	for _, h := range k.copies {
+		k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c fsm.CertificateSummary) bool { return c.Foreign })
 		if h.StoredSince.Before(latest.StoredSince) {
 			continue
 		}

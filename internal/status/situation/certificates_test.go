@@ -71,6 +71,10 @@ func TestExpiry(t *testing.T) {
 			t.Errorf("%s: %+v", c.name, list)
 		}
 
+		if notes := v.foreignCertificateProblems(); (len(notes) == 1) != (c.name == "beside that of another key") {
+			t.Errorf("%s: the notes on certificates of other keys are %+v", c.name, notes)
+		}
+
 		known := c.want == "" || c.want == expires
 		if v.Sees(certificateExpires.of("", "ca", "ab")) != known || (len(v.CAs) == 1) != known {
 			t.Errorf("%s: known should be %v; CAs: %+v", c.name, known, v.CAs)

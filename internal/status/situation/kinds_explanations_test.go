@@ -89,6 +89,10 @@ var explanations = map[*Kind]string{
 		"To make room, destroy keys that are no longer used, which also deletes their histories.",
 	certificateLacking: "[Create a certificate](../guides/keys-and-certificates.md) for each key that the alert names. If you have sent a certificate " +
 		"request to a CA, [import the certificate](../guides/renew-a-certificate.md#import-a-certificate) when the CA has signed it.",
+	certificateForeign: "The certificate has the key's ID, but is not for that key. Programs such as Java pair keys and certificates by their IDs, " +
+		"so they may not find the key, or make signatures that do not verify. `keyferry keys show` and the key's page name the certificate. " +
+		"If it is left over from a lost key, give the present key another ID with `keyferry keys rename`. " +
+		"If it is that of the key's CA, and your programs do not expect it there, give it another ID on each token with the tools of your HSM.",
 	certificateRevoked: "Programs reject the certificate once they have a CRL that lists it. " +
 		"Give the key a new certificate, or [destroy the key](../guides/keys-and-certificates.md#destroy-a-key). " +
 		"If the certificate was revoked because the key is compromised, never give that key a new certificate.",

@@ -58,6 +58,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
 	(*Situation).orderProblems, (*Situation).formerKeyProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
+	(*Situation).foreignCertificateProblems,
 	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).approvedRevocationProblems,
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,

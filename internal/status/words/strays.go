@@ -7,15 +7,17 @@ import (
 )
 
 // StrayCertificate returns a warning about a certificate that has the ID of a key but is for another key, or "". all has the certificates
-// that are stored with the key. An issuer of one of those gets no warning, if this node can read that from its token.
+// that are stored with the key. Another ID for the key does not help against one of its CAs, which would get that ID too.
 func StrayCertificate(all []coverage.KeyCert, c coverage.KeyCert) string {
+	const warning = "this certificate is for another key, but programs find it by this key's ID"
 	issues := func(lower coverage.KeyCert) bool { return lower.Issuer == c.Subject && lower.Issuer != lower.Subject }
 	switch {
-	case !c.Foreign || slices.ContainsFunc(all, issues):
+	case !c.Foreign:
 		return ""
-	case !c.Here:
-		return "this certificate is for another key, which may be one of this key's CAs"
+	case !c.Here: // reports do not name issuers
+		return warning + ": a node that has the key says what to do"
+	case slices.ContainsFunc(all, issues):
+		return warning + ": unless your programs expect a CA there, give the certificate another ID on each node, with your own tools"
 	}
-	return "this certificate is for another key, but programs find it by this key's ID: " +
-		"give this key another ID, or remove the certificate on each node with your own tools"
+	return warning + ": give this key another ID, or remove the certificate on each node with your own tools"
 }

@@ -10,18 +10,14 @@ import (
 func TestStrayCertificate(t *testing.T) {
 	own := coverage.KeyCert{Here: true, Subject: "CN=www", Issuer: "CN=ca"}
 	ca := coverage.KeyCert{Here: true, Subject: "CN=ca", Issuer: "CN=root", Foreign: true}
-	root := coverage.KeyCert{Here: true, Subject: "CN=root", Issuer: "CN=root", Foreign: true}
 	lost := coverage.KeyCert{Here: true, Subject: "CN=lost", Issuer: "CN=lost", Foreign: true}
+	reported := coverage.KeyCert{Subject: "CN=elsewhere", Foreign: true}
 
-	all := []coverage.KeyCert{own, ca, root, lost}
-	for _, c := range all {
-		if warning := StrayCertificate(all, c); (warning != "") != (c.Subject == lost.Subject) {
-			t.Errorf("%s has the warning %q", c.Subject, warning)
+	all := []coverage.KeyCert{own, ca, lost, reported}
+	for i, advice := range []string{"", "give the certificate another ID", "give this key another ID", "a node that has the key"} {
+		warning := StrayCertificate(all, all[i])
+		if (warning == "") != (advice == "") || !strings.Contains(warning, advice) {
+			t.Errorf("%s has the warning %q", all[i].Subject, warning)
 		}
-	}
-
-	reported := []coverage.KeyCert{{Subject: own.Subject}, {Subject: ca.Subject, Foreign: true}}
-	if warning := StrayCertificate(reported, reported[1]); strings.Contains(warning, "remove") {
-		t.Errorf("on a node without the key, its CA has the warning %q", warning)
 	}
 }
