@@ -5,11 +5,15 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/miekg/pkcs11"
 )
 
 // A key has the ID of a lost key, whose certificate is still there. The key can get its own certificate. When it gets another ID, the
@@ -61,5 +65,31 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 	_, err = first.Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)})
 	if !errors.Is(err, issuing.ErrID) {
 		t.Errorf("a new key with the certificate's ID: %v", err)
+	}
+}
+
+// A program changes the ID of a key, and not that of its chain. No certificate is called deleted, because all are still on the token.
+func TestChainUnderTheOldIDIsNotDeleted(t *testing.T) {
+	t.Parallel()
+	r := newRetiring(t, 2)
+	first := r.members[0]
+	id := []byte("old")
+	r.program.Make(id, "server", 1)
+	fp := r.everywhere("server")[0]
+
+	key := keyforms.ByFingerprint(need(first.Sync.Here(t.Context(), "zones"))(t), []string{fp})[fp]
+	r.program.Certify(id, certificateFor(t, key.Public, "server", "CA", false))
+	r.program.Certify(id, certificateFor(t, nil, "CA", "CA", true))
+	nodetest.Eventually(t, "node2 has the chain", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).Certificates == 2 })
+
+	r.program.SetClassID(id, []byte("new"), pkcs11.CKO_PRIVATE_KEY)
+	r.program.SetClassID(id, []byte("new"), pkcs11.CKO_PUBLIC_KEY)
+	var k coverage.KeyCoverage
+	nodetest.Eventually(t, "node1 lacks the certificate under the new ID", func() bool {
+		k = first.Keys.Coverage()[0]
+		return strings.Contains(k.Reasons["node1"], "does not have the ID of the key")
+	})
+	if len(k.Deleted) > 0 {
+		t.Errorf("these count as deleted: %v", k.Deleted)
 	}
 }

@@ -87,6 +87,11 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			continue
 		}
 
+		// Issuers are found through the key's certificate, so they may be on the token as well.
+		if d.Kind == reconcile.Deleted && d.Part == reconcile.PartIssuer && mine.Astray != "" && !entry.Certified() {
+			continue
+		}
+
 		if d.Kind == reconcile.Deleted {
 			if k.Deleted == nil {
 				k.Deleted = map[string][]string{}
