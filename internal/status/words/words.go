@@ -437,7 +437,7 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.Unproved: "After a forced recovery or a rollback, backups count only once the recovery code and any smart cards are checked. See the checklist.",
 	catalog.NoCards:  "Too few smart cards are left to open backups. A security officer must choose the cards again; then activate each closed slot once.",
 	catalog.NameTaken: "The key has vanished, and another one has its ID, or a label that they may not share. " +
-		"Rename that one before a restore, or confirm the loss.",
+		"The page of the vanished key names the other one. Rename that before a restore, or confirm the loss.",
 	catalog.Vanished: "No node has the key any more. Its page says whether it can be restored. If not, confirm its loss.",
 	catalog.FailedDrill: "After a failed drill, backups of a key count only once a drill has verified it in its slot. " +
 		"Remove the cause that the result names, create a backup, and repeat the drill. Or run one on a node with another HSM.",

@@ -209,11 +209,7 @@ func (r *keysRestore) fromStoredBackup(ctx context.Context, choices []wayback.Ch
 	first := choices[0].Absent
 	r.Note("Backup " + first.Backup.File + " in " + first.Backup.Target)
 	for _, c := range choices {
-		var warnings []string
-		if c.Absent.NameTaken {
-			warnings = append(warnings, `another key of the slot has its ID, or a label that they may not share. `+
-				`Rename that key first, with "keyferry keys rename" (--id changes its ID).`)
-		}
+		warnings := slices.Clone(c.Absent.Namesakes)
 		if c.Absent.DrillFailed {
 			warnings = append(warnings, "the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
 		}

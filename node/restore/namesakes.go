@@ -1,0 +1,84 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// maxNamesakes limits the keys that are named. Programs can give one label to thousands of key pairs.
+const maxNamesakes = 5
+
+// A namesake is a key that has the ID of an absent key, or a label that the two may not share.
+type namesake struct {
+	fingerprint string
+	id, label   bool     // which names it has taken
+	nodes       []string // where it has them; a node that is down has not followed a rename
+	known       string   // its label on the first of those nodes
+}
+
+// namesakeWarnings returns a warning for each key that keeps an absent key from a token. here is the node that would restore it.
+func namesakeWarnings(s *fsm.State, slot, here string, absent fsm.Held) []string {
+	found := namesakesOf(s, slot, absent)
+
+	var warnings []string
+	for _, fp := range slices.Sorted(maps.Keys(found)) {
+		if len(warnings) == maxNamesakes {
+			return append(warnings, fmt.Sprintf("in all, %d keys have its label or ID.", len(found)))
+		}
+		warnings = append(warnings, found[fp].warning(here))
+	}
+	return warnings
+}
+
+// namesakesOf returns the namesakes of an absent key by their fingerprints, except those that are being destroyed.
+func namesakesOf(s *fsm.State, slot string, absent fsm.Held) map[string]namesake {
+	found := map[string]namesake{}
+	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
+		for fp, h := range s.Keys[slot][node].List().All() {
+			sameID := absent.ID != "" && h.ID == absent.ID
+			sameLabel := absent.LabelClashes(h)
+			if fp == absent.Fingerprint || (!sameID && !sameLabel) {
+				continue
+			}
+			if _, destroyed := s.Destruction(slot, fp); destroyed {
+				continue
+			}
+
+			n, seen := found[fp]
+			if !seen {
+				n = namesake{fingerprint: fp, known: h.Label}
+			}
+			n.id = n.id || sameID
+			n.label = n.label || sameLabel
+			n.nodes = append(n.nodes, node)
+			found[fp] = n
+		}
+	}
+	return found
+}
+
+func (n namesake) warning(here string) string {
+	names, flags := "ID", "--id"
+	switch {
+	case n.id && n.label:
+		names, flags = "label and ID", "--label and --id"
+	case n.label:
+		names, flags = "label", "--label"
+	}
+
+	which := "another key"
+	if n.known != "" {
+		which += fmt.Sprintf(", %q,", n.known)
+	}
+	taken := fmt.Sprintf("%s has the same %s on %s. Its fingerprint begins with %s.", which, names, text.Some(n.nodes, 5), acts.Short(n.fingerprint))
+
+	if slices.Contains(n.nodes, here) {
+		return taken + fmt.Sprintf(` Rename it first, with "keyferry keys rename" and %s.`, flags)
+	}
+	return taken + fmt.Sprintf(" You can restore this key on %s, but it is not copied to a node until the other key is renamed there too.", here)
+}

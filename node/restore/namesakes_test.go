@@ -1,0 +1,59 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+func TestWarningNamesTheKeyThatHasTakenAName(t *testing.T) {
+	t.Parallel()
+	const slot = "Slot01"
+	other := statetest.Key(slot, 0, longAgo)
+	fingerprint := acts.Short(other.Fingerprint)
+
+	for _, c := range []struct {
+		name, here string
+		absent     fsm.Held
+		want       []string
+	}{
+		{"the ID", "node1", fsm.Held{Class: fsm.PrivateKey, Label: "lost", ID: other.ID},
+			[]string{`"key-0001", has the same ID on node1, node2`, fingerprint, "and --id."}},
+		{"the label of a secret key", "node1", fsm.Held{Class: fsm.SecretKey, Label: other.Label, ID: "01"},
+			[]string{"has the same label on", "and --label."}},
+		{"both", "node1", fsm.Held{Class: fsm.SecretKey, Label: other.Label, ID: other.ID},
+			[]string{"has the same label and ID on", "--label and --id."}},
+		{"only on other nodes", "node3", fsm.Held{Class: fsm.PrivateKey, ID: other.ID},
+			[]string{"on node1, node2", "You can restore this key on node3"}},
+		{"a label that key pairs may share", "node1", fsm.Held{Class: fsm.PrivateKey, Label: other.Label, ID: "01"}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			warnings := namesakeWarnings(statetest.New(2, 1, 1, longAgo), slot, c.here, c.absent)
+			if len(warnings) != min(1, len(c.want)) {
+				t.Fatalf("got the warnings %q", warnings)
+			}
+
+			for _, part := range c.want {
+				if !strings.Contains(warnings[0], part) {
+					t.Errorf("%q lacks %q", warnings[0], part)
+				}
+			}
+		})
+	}
+}
+
+func TestKeyThatIsBeingDestroyedTakesNoName(t *testing.T) {
+	t.Parallel()
+	const slot = "Slot01"
+	other := statetest.Key(slot, 0, longAgo)
+	order := fsm.Destruction{Slot: slot, Key: other}
+	s := statetest.New(2, 1, 1, longAgo)
+	s.Destroyed = map[string]fsm.Destruction{order.Name(): order}
+
+	if warnings := namesakeWarnings(s, slot, "node1", fsm.Held{Class: fsm.PrivateKey, ID: other.ID}); len(warnings) > 0 {
+		t.Errorf("got the warnings %q", warnings)
+	}
+}
