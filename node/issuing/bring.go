@@ -182,6 +182,11 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return Created{}, err
 	}
 
+	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
+	if err := i.checkNamesFree(ctx, token, slot, spec, key.Public); err != nil { // a dry run ends with the review
+		return Created{}, err
+	}
+
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), %s, on node/%s", made.Type, n.names(key.ID), acts.Short(made.Fingerprint), origin, i.h.Name())}
 	if n.Escrow {
@@ -200,7 +205,6 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return Created{}, err
 	}
 
-	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
 	err = i.add(ctx, token, slot, "a key was imported", act, spec, key.Public, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		// Find this out before the import. It decides whether the key may be destroyed again if escrow fails.

@@ -65,7 +65,7 @@ func CheckID(certificates []hsm.Certificate, public, id []byte) error {
 	}
 
 	return fmt.Errorf("the certificate %.80q has the ID %x, and programs would take it for the certificate of this key: "+
-		"choose another ID, or first remove that certificate from the token with your own tools", certificates[i].Label, id)
+		"choose another ID, or first change the ID of that certificate with your own tools", certificates[i].Label, id)
 }
 
 // Has reports whether a certificate is in the chain.
