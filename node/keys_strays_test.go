@@ -2,12 +2,17 @@ package node
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -65,6 +70,31 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 	_, err = first.Issuing.Create(t.Context(), console, "zones", issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)})
 	if !errors.Is(err, issuing.ErrID) {
 		t.Errorf("a new key with the certificate's ID: %v", err)
+	}
+
+	dryRun := fsm.WithReviewer(t.Context(), func(*fsm.State, fsm.Command, fsm.Actor) error { return errors.New("it was reviewed") })
+	public := must(x509.MarshalPKIXPublicKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()))
+	_, err = first.Issuing.Bring(dryRun, console, "zones", issuing.BroughtKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
+	if !errors.Is(err, issuing.ErrID) {
+		t.Errorf("the dry run of an import with the certificate's ID: %v", err)
+	}
+}
+
+// The certificate of another key is removed from one node, as the warning advises. Nobody is told to store it there again.
+func TestRemovedCertificateOfAnotherKeyIsNotMissed(t *testing.T) {
+	t.Parallel()
+	r := newRetiring(t, 2)
+	id := []byte("lost")
+	r.program.Make(id, "successor", 1)
+	r.program.Certify(id, certificateFor(t, nil, "lost", "CA", false))
+	fp := r.everywhere("successor")[0]
+	certificatesOn := func(node string) int { return r.state().Keys["zones"][node].List().Get(fp).Certificates }
+	nodetest.Eventually(t, "node2 has the certificate", func() bool { return certificatesOn("node2") == 1 })
+
+	r.program.DeleteClass(id, pkcs11.CKO_CERTIFICATE)
+	nodetest.Eventually(t, "node1 has reported the removal", func() bool { return certificatesOn("node1") == 0 })
+	if deleted := r.members[0].Keys.Coverage()[0].Deleted; len(deleted) > 0 {
+		t.Errorf("these count as deleted: %v", deleted)
 	}
 }
 

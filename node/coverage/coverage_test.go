@@ -220,6 +220,14 @@ func TestCertificatesDiffer(t *testing.T) {
 	if len(d.Beside) != 2 || fmt.Sprint(d.Beside[0].Nodes, d.Beside[1].Nodes) != "[node1 node2] [node3]" || !strings.HasPrefix(two, d.Beside[1].SHA256) {
 		t.Errorf("%+v", d.Beside)
 	}
+
+	paired := h // only there does the certificate have the key's ID
+	paired.Summaries = fsm.ListOf(fsm.CertificateSummary{SHA256: one, Foreign: true})
+	d = KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", paired}}}
+	if d.Spread("node1"); !d.Beside[0].Foreign {
+		t.Errorf("no warning for node2: %+v", d.Beside)
+	}
+
 	d = KeyDetails{Copies: []KeyCopy{{"node1", h}, {"node2", h}}} // node1 cannot read its token now
 	if d.Spread("node1"); len(d.Beside) != 1 || len(d.Beside[0].Nodes) != 2 || d.Beside[0].Here {
 		t.Errorf("%+v", d.Beside)

@@ -83,12 +83,11 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		// The certificate was not deleted on purpose: it is still on the token, under an ID that no key has.
 		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
 			f.words = append(f.words, describeObject(d)+" does not have the ID of the key")
-			f.remedy = "Give it that ID there, or import it again with keyferry keys import-certificate"
+			f.remedy = "Give it that ID there, or save it on another node and import it again with keyferry keys import-certificate"
 			continue
 		}
 
-		// Issuers are found through the key's certificate, so they may be on the token as well.
-		if d.Kind == reconcile.Deleted && d.Part == reconcile.PartIssuer && mine.Astray != "" && !entry.Certified() {
+		if d.Kind == reconcile.Deleted && d.Part == reconcile.PartIssuer && !entry.Misses(d.Digest) {
 			continue
 		}
 

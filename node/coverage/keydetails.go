@@ -88,12 +88,18 @@ func (d *KeyDetails) Spread(here string) {
 			if len(d.Beside[i].SHA256) == fsm.CertDigest {
 				d.Beside[i].complete(copy.Summaries.Items())
 			}
+			d.Beside[i].Foreign = d.Beside[i].Foreign || isForeign(copy.Summaries.Items(), digest)
 		}
 	}
 
 	for i := range d.Beside {
 		slices.Sort(d.Beside[i].Nodes)
 	}
+}
+
+// isForeign reports whether a node stores a certificate of another key under the key's ID. It may have another ID on other nodes.
+func isForeign(summaries []fsm.CertificateSummary, digest string) bool {
+	return slices.ContainsFunc(summaries, func(s fsm.CertificateSummary) bool { return s.Foreign && strings.HasPrefix(s.SHA256, digest) })
 }
 
 // complete fills in a certificate of which only the digest is known, if one of the summaries is of it.
@@ -105,7 +111,6 @@ func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
 			c.Serial = s.Serial
 			c.From = s.From
 			c.Until = s.Until
-			c.Foreign = s.Foreign
 			if s.Unreadable {
 				c.Problem = "it cannot be read"
 			}

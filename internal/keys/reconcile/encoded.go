@@ -66,8 +66,7 @@ func (c Encoded) LostIssuers() (digests []string) {
 
 	e := c.Decode()
 	for _, i := range e.Dropped {
-		i.Beside = false // only the names show whether it has issued a certificate of the chain
-		if e.needs(i) && !slices.ContainsFunc(e.Issuers, func(now Issuer) bool { return now.Subject == i.Subject }) {
+		if e.inChain(i) && !slices.ContainsFunc(e.Issuers, func(now Issuer) bool { return now.Subject == i.Subject }) {
 			digests = append(digests, i.Digest)
 		}
 	}

@@ -130,11 +130,19 @@ func (e Entry) Certified() bool {
 	return slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.certificate() })
 }
 
-// needs reports whether an issuer would be part of the key's chain if it were on the token: it has the ID of the key, or has issued one of the
-// key's own certificates or another certificate of the chain.
-func (e Entry) needs(i Issuer) bool {
-	return i.Beside || (i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
-		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject })))
+// needs reports whether an issuer would go with the key if it were on the token: it has the ID of the key, or is part of its chain.
+func (e Entry) needs(i Issuer) bool { return i.Beside || e.inChain(i) }
+
+// inChain reports whether an issuer has issued one of the key's own certificates, or another certificate of the chain.
+func (e Entry) inChain(i Issuer) bool {
+	return i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
+		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject }))
+}
+
+// Misses reports whether a dropped issuer leaves a gap in the key's chain. One that only had the key's ID does not, and it may still be on
+// the token under another ID.
+func (e Entry) Misses(digest string) bool {
+	return slices.ContainsFunc(e.Dropped, func(i Issuer) bool { return i.Digest == digest && e.inChain(i) })
 }
 
 // Same reports whether two entries describe the same objects under the same names, whatever their versions.

@@ -15,7 +15,7 @@ func StrayCertificate(all []coverage.KeyCert, c coverage.KeyCert) string {
 	case !c.Foreign:
 		return ""
 	case !c.Here: // reports do not name issuers
-		return warning + ": a node that has the key says what to do"
+		return warning + ": for advice, show the key on a node that has this certificate"
 	case slices.ContainsFunc(all, issues):
 		return warning + ": unless your programs expect a CA there, give the certificate another ID on each node, with your own tools"
 	}

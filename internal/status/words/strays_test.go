@@ -14,7 +14,7 @@ func TestStrayCertificate(t *testing.T) {
 	reported := coverage.KeyCert{Subject: "CN=elsewhere", Foreign: true}
 
 	all := []coverage.KeyCert{own, ca, lost, reported}
-	for i, advice := range []string{"", "give the certificate another ID", "give this key another ID", "a node that has the key"} {
+	for i, advice := range []string{"", "give the certificate another ID", "give this key another ID", "a node that has this certificate"} {
 		warning := StrayCertificate(all, all[i])
 		if (warning == "") != (advice == "") || !strings.Contains(warning, advice) {
 			t.Errorf("%s has the warning %q", all[i].Subject, warning)
