@@ -49,6 +49,8 @@ func (k *certifiedKey) add(_ string, h fsm.Held) {
 		return
 	}
 
+	k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c fsm.CertificateSummary) bool { return c.Foreign })
+
 	i := slices.IndexFunc(k.copies, func(o fsm.Held) bool { return o.Certs == h.Certs || (o.Stored == h.Stored && h.Stored != "") })
 	if i < 0 {
 		k.copies = append(k.copies, h)
@@ -71,7 +73,6 @@ func (k *certifiedKey) finish() {
 	latest := slices.MaxFunc(k.copies, func(a, b fsm.Held) int { return a.StoredSince.Compare(b.StoredSince) })
 	k.label = KeyName(coverage.KeyName{ID: latest.ID, Label: latest.Label, Fingerprint: k.fingerprint})
 	for _, h := range k.copies {
-		k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c fsm.CertificateSummary) bool { return c.Foreign })
 		if h.StoredSince.Before(latest.StoredSince) {
 			continue
 		}

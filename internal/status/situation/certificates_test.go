@@ -31,6 +31,9 @@ func TestExpiry(t *testing.T) {
 	late := summary(900)
 	foreign := summary(901)
 	foreign.Foreign = true
+	moved := held(-1, soon, foreign) // the same certificates, but only its own has the key's ID
+	moved.Summaries = fsm.ListOf(soon)
+	moved.StoredSince = now
 	old := held(-1, soon)
 	old.Summaries = fsm.List[fsm.CertificateSummary]{}
 	read := issuing.Catalog{}
@@ -51,6 +54,7 @@ func TestExpiry(t *testing.T) {
 		{"put back on one", 5, held(-1, soon), held(-2, late), nil, expires},
 		{"beside its successor", 5, held(-1, late, soon), held(-1, late, soon), nil, ""},
 		{"beside that of another key", 5, held(-1, soon, foreign), held(-1, soon, foreign), nil, expires},
+		{"beside that of another key on one", 5, moved, held(-1, soon, foreign), nil, expires},
 		{"deleted on one", 5, held(0), held(-1, soon), nil, expires},
 		{"closed since the upgrade", 5, old, old, nil, unknown + " Activate the slot once"},
 		{"opened on one", 5, old, held(-1, soon), nil, expires},
@@ -71,7 +75,7 @@ func TestExpiry(t *testing.T) {
 			t.Errorf("%s: %+v", c.name, list)
 		}
 
-		if notes := v.foreignCertificateProblems(); (len(notes) == 1) != (c.name == "beside that of another key") {
+		if notes := v.foreignCertificateProblems(); (len(notes) == 1) != strings.HasPrefix(c.name, "beside that of another key") {
 			t.Errorf("%s: the notes on certificates of other keys are %+v", c.name, notes)
 		}
 

@@ -47,10 +47,13 @@ func vanishedIssuer(held map[string]fsm.Inventory, fingerprint string) (digest s
 	return digest, since
 }
 
-// keepsCertificate reports whether some node has a certificate with a key, and no order to remove it.
+// keepsCertificate reports whether some node may have a certificate with a key, and has no order to remove it. A node reports no issuers
+// while the key's own certificates have another ID.
 func keepsCertificate(held map[string]fsm.Inventory, fingerprint, digest string) bool {
 	for _, inv := range held {
-		if slices.Contains(inv.List().Get(fingerprint).Certs.List(), digest) && !inv.Removes(digest) {
+		h := inv.List().Get(fingerprint)
+		unknown := h.Certs == "" && h.Astray != ""
+		if (unknown || slices.Contains(h.Certs.List(), digest)) && !inv.Removes(digest) {
 			return true
 		}
 	}

@@ -27,6 +27,7 @@ func TestVanishedIssuer(t *testing.T) {
 	lost := copyOf("root", time.Hour, nil, roots)
 	ordered := copyOf("root", time.Hour, roots, nil)
 	ordered.Orders = map[string]fsm.CertificateOrder{root.Digest + "00": {}}
+	astray := fsm.Inventory{Keys: map[string]fsm.Held{"key": {Fingerprint: "key", Astray: fsm.NewCerts([]string{own})}}}
 	for name, c := range map[string]struct {
 		one, other fsm.Inventory
 		alerts     int
@@ -34,6 +35,7 @@ func TestVanishedIssuer(t *testing.T) {
 		"on all nodes":           {lost, lost, 1},
 		"one node has yet to":    {lost, ordered, 1},
 		"on one node":            {lost, copyOf("root", time.Hour, roots, nil), 0},
+		"under the key's old ID": {lost, astray, 0},
 		"just now":               {copyOf("root", time.Second, nil, roots), fsm.Inventory{}, 0},
 		"long ago":               {copyOf("root", issuerNotice+time.Hour, nil, roots), fsm.Inventory{}, 0},
 		"renewed":                {copyOf("root", time.Hour, renewed, roots), fsm.Inventory{}, 0},
