@@ -13,15 +13,15 @@ import (
 // maxNamesakes limits the keys that are named. Programs can give one label to thousands of key pairs.
 const maxNamesakes = 5
 
-// A namesake is a key that has the ID of an absent key, or a label that the two may not share.
+// A namesake is a key that has the ID or the label of an absent key.
 type namesake struct {
 	fingerprint string
-	id, label   bool     // which names it has taken
+	id, label   bool     // which names it has taken; neither if the two may share the label
 	nodes       []string // where it has them; a node that is down has not followed a rename
 	known       string   // its label on the first of those nodes
 }
 
-// namesakeWarnings returns a warning for each key that keeps an absent key from a token. here is the node that would restore it.
+// namesakeWarnings returns a warning for each namesake of an absent key. here is the node that would restore it.
 func namesakeWarnings(s *fsm.State, slot, here string, absent fsm.Held) []string {
 	found := namesakesOf(s, slot, absent)
 
@@ -41,7 +41,7 @@ func namesakesOf(s *fsm.State, slot string, absent fsm.Held) map[string]namesake
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		for fp, h := range s.Keys[slot][node].List().All() {
 			sameID := absent.ID != "" && h.ID == absent.ID
-			sameLabel := absent.LabelClashes(h)
+			sameLabel := absent.Label != "" && h.Label == absent.Label
 			if fp == absent.Fingerprint || (!sameID && !sameLabel) {
 				continue
 			}
@@ -54,7 +54,7 @@ func namesakesOf(s *fsm.State, slot string, absent fsm.Held) map[string]namesake
 				n = namesake{fingerprint: fp, known: h.Label}
 			}
 			n.id = n.id || sameID
-			n.label = n.label || sameLabel
+			n.label = n.label || absent.LabelClashes(h)
 			n.nodes = append(n.nodes, node)
 			found[fp] = n
 		}
@@ -63,6 +63,12 @@ func namesakesOf(s *fsm.State, slot string, absent fsm.Held) map[string]namesake
 }
 
 func (n namesake) warning(here string) string {
+	fingerprint := acts.Short(n.fingerprint)
+	if !n.id && !n.label {
+		return fmt.Sprintf("another key pair has the same label. Its fingerprint begins with %s. "+
+			"You can restore this key beside it, but Java and EJBCA cannot tell the two apart until you rename one.", fingerprint)
+	}
+
 	names, flags := "ID", "--id"
 	switch {
 	case n.id && n.label:
@@ -75,7 +81,7 @@ func (n namesake) warning(here string) string {
 	if n.known != "" {
 		which += fmt.Sprintf(", %q,", n.known)
 	}
-	taken := fmt.Sprintf("%s has the same %s on %s. Its fingerprint begins with %s.", which, names, text.Some(n.nodes, 5), acts.Short(n.fingerprint))
+	taken := fmt.Sprintf("%s has the same %s on %s. Its fingerprint begins with %s.", which, names, text.Some(n.nodes, 5), fingerprint)
 
 	if slices.Contains(n.nodes, here) {
 		return taken + fmt.Sprintf(` Rename it first, with "keyferry keys rename" and %s.`, flags)

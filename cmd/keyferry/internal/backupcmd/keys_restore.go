@@ -94,6 +94,7 @@ func (r *keysRestore) run(ctx context.Context, slot string, names []string) erro
 
 	for _, choice := range choices {
 		r.Note(choice.Why)
+		r.warn(choice, len(choices) > 1)
 	}
 	if slices.ContainsFunc(choices, func(c wayback.Choice) bool { return c.Stranded }) {
 		r.Note(insteadOfWaiting)
@@ -204,26 +205,34 @@ func (r *keysRestore) fromFile(ctx context.Context, names []string) error {
 	return restoreKeysFrom(ctx, r.App, from, r.restoreFlags)
 }
 
+// warn says what may go wrong with the restore of a key that no node has.
+func (r *keysRestore) warn(c wayback.Choice, named bool) {
+	if c.Absent == nil {
+		return
+	}
+
+	warnings := slices.Clone(c.Absent.Namesakes)
+	if c.Way == wayback.Backup && c.Absent.DrillFailed {
+		warnings = append(warnings, "the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
+	}
+	if c.Way == wayback.Backup && c.Absent.Outdated {
+		warnings = append(warnings, "the backup has the key with earlier names or certificates. No stored backup has the last ones.")
+	}
+
+	title := "Warning: "
+	if named {
+		title = "Warning for " + c.Label + ": "
+	}
+	for _, warning := range warnings {
+		r.Note(title + warning)
+	}
+}
+
 // fromStoredBackup restores keys that are all in the same backup.
 func (r *keysRestore) fromStoredBackup(ctx context.Context, choices []wayback.Choice) error {
 	first := choices[0].Absent
 	r.Note("Backup " + first.Backup.File + " in " + first.Backup.Target)
 	for _, c := range choices {
-		warnings := slices.Clone(c.Absent.Namesakes)
-		if c.Absent.DrillFailed {
-			warnings = append(warnings, "the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
-		}
-		if c.Absent.Outdated {
-			warnings = append(warnings, "it has the key with earlier names or certificates. No stored backup has the last ones.")
-		}
-
-		title := "Warning: "
-		if len(choices) > 1 {
-			title = "Warning for " + c.Label + ": "
-		}
-		for _, warning := range warnings {
-			r.Note(title + warning)
-		}
 		r.keys = append(r.keys, c.Fingerprint)
 	}
 
