@@ -56,11 +56,12 @@ func WithID(certificates []hsm.Certificate, id []byte) [][]byte {
 	return ders
 }
 
-// CheckID refuses an ID for a key pair if the token has certificates with that ID, and none of them is for the key. Programs would pair the
+// CheckID refuses an ID for a key pair if a certificate outside the key's own chain has that ID. Programs would pair the
 // wrong two, and make signatures that do not verify. public is nil for a key that is yet to be generated.
 func CheckID(certificates []hsm.Certificate, public, id []byte) error {
-	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) })
-	if len(id) == 0 || i < 0 || len(ChainOf(public, WithID(certificates, id))) > 0 {
+	chain := ChainOf(public, WithID(certificates, id))
+	i := slices.IndexFunc(certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, id) && !chain.Has(c.DER) })
+	if len(id) == 0 || i < 0 {
 		return nil
 	}
 

@@ -39,6 +39,10 @@ func TestCheckID(t *testing.T) {
 	lost, lostKey := certificate(t, "mail", "ca")
 	leaf, leafKey := certificate(t, "www", "ca")
 	stored := []hsm.Certificate{{ID: []byte("ca"), DER: ca}, {ID: []byte("mail"), DER: lost}, {ID: []byte("www"), DER: leaf}, {DER: ca}}
+	for _, der := range [][]byte{leaf, ca} {
+		stored = append(stored, hsm.Certificate{ID: []byte("chain"), DER: der}, hsm.Certificate{ID: []byte("mixed"), DER: der})
+	}
+	stored = append(stored, hsm.Certificate{ID: []byte("mixed"), DER: lost})
 
 	for name, c := range map[string]struct {
 		public  []byte
@@ -49,6 +53,8 @@ func TestCheckID(t *testing.T) {
 		"the ID of its CA":                 {leafKey, "ca", true},
 		"the ID of another certificate":    {leafKey, "mail", true},
 		"the ID of its own certificate":    {lostKey, "mail", false},
+		"the ID of its whole chain":        {leafKey, "chain", false},
+		"its chain, and that of another":   {leafKey, "mixed", true},
 		"a new key with the ID of a CA":    {nil, "ca", true},
 		"a new key whose device has no ID": {nil, "", false},
 	} {
