@@ -202,7 +202,7 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 }
 
 // reportLosses reports only the keys that are gone, while the other changes wait for their mark. The cluster would otherwise count on
-// copies that no longer exist.
+// copies that no longer exist. Without a majority, a report would only delay the scan.
 func (k *Keys) reportLosses(ctx context.Context, reports []*fsm.ReportKeys) error {
 	for _, r := range reports {
 		losses := lossesIn(r)
