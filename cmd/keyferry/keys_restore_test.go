@@ -99,6 +99,10 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 		n.wait("the key is back", func() bool { return has("root") })
 	}
 
+	destroy("root")
+	says(true, "", "keys create pki root --no-certificate")
+	says(true, code+"\n", "keys restore pki root --destroyed --dry-run --file "+file, "Warning: another key pair has the same label")
+
 	says(true, caCode+"\n", "slots create closed --mode manual")
 	says(true, "", "keys create closed spare --no-certificate")
 	says(true, "", "slots deactivate closed")

@@ -66,7 +66,7 @@ func (n namesake) warning(here string) string {
 	fingerprint := acts.Short(n.fingerprint)
 	if !n.id && !n.label {
 		return fmt.Sprintf("another key pair has the same label. Its fingerprint begins with %s. "+
-			"You can restore this key beside it, but Java and EJBCA cannot tell the two apart until you rename one.", fingerprint)
+			"That does not prevent a restore, but Java and EJBCA cannot tell the two keys apart until you rename one.", fingerprint)
 	}
 
 	names, flags := "ID", "--id"
@@ -86,5 +86,6 @@ func (n namesake) warning(here string) string {
 	if slices.Contains(n.nodes, here) {
 		return taken + fmt.Sprintf(` Rename it first, with "keyferry keys rename" and %s.`, flags)
 	}
-	return taken + fmt.Sprintf(" You can restore this key on %s, but it is not copied to a node until the other key is renamed there too.", here)
+	return taken + " That does not prevent a restore on " + here + ". " +
+		"But a node gets the restored key only after a rename of the other key has reached it."
 }

@@ -27,9 +27,9 @@ func TestWarningNamesTheKeyThatHasTakenAName(t *testing.T) {
 		{"both", "node1", fsm.Held{Class: fsm.SecretKey, Label: other.Label, ID: other.ID},
 			[]string{"has the same label and ID on", "--label and --id."}},
 		{"only on other nodes", "node3", fsm.Held{Class: fsm.PrivateKey, ID: other.ID},
-			[]string{"on node1, node2", "You can restore this key on node3"}},
+			[]string{"on node1, node2", "does not prevent a restore on node3"}},
 		{"a label that key pairs may share", "node1", fsm.Held{Class: fsm.PrivateKey, Label: other.Label, ID: "01"},
-			[]string{fingerprint, "You can restore this key beside it"}},
+			[]string{fingerprint, "does not prevent a restore, but Java"}},
 		{"other names", "node1", fsm.Held{Class: fsm.PrivateKey, Label: "lost", ID: "01"}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

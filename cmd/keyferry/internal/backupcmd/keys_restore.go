@@ -76,8 +76,10 @@ func (r *keysRestore) run(ctx context.Context, slot string, names []string) erro
 	case r.useEscrow && len(names) > 1:
 		return base.UsageError("--escrow recovers one key at a time")
 	case r.useEscrow:
+		r.warnOfNamesakes(ctx, names)
 		return r.fromEscrow(ctx, wayback.Choice{Way: wayback.Escrow, Label: names[0]})
 	case r.file != "":
+		r.warnOfNamesakes(ctx, names)
 		return r.fromFile(ctx, names)
 	}
 
@@ -225,6 +227,17 @@ func (r *keysRestore) warn(c wayback.Choice, named bool) {
 	}
 	for _, warning := range warnings {
 		r.Note(title + warning)
+	}
+}
+
+// warnOfNamesakes warns of the keys that have taken the names of lost ones. A file or escrow may have keys that the slot has never had,
+// so a key that cannot be looked up gets no warning.
+func (r *keysRestore) warnOfNamesakes(ctx context.Context, names []string) {
+	for _, name := range names {
+		absent, err := api.GetAbsentKey.Call(ctx, r.Client(), api.KeyRef{Slot: r.slot, Key: name})
+		if err == nil {
+			r.warn(wayback.Choice{Label: name, Absent: &absent}, len(names) > 1)
+		}
 	}
 }
 
