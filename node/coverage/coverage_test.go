@@ -224,7 +224,7 @@ func TestCertificatesDiffer(t *testing.T) {
 	paired := h // only there does the certificate have the key's ID
 	paired.Summaries = fsm.ListOf(fsm.CertificateSummary{SHA256: one, Foreign: true})
 	d = KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", paired}}}
-	if d.Spread("node1"); !d.Beside[0].Foreign {
+	if d.Spread("node1"); !d.Beside[0].Foreign || fmt.Sprint(d.Beside[0].ForeignOn) != "[node2]" {
 		t.Errorf("no warning for node2: %+v", d.Beside)
 	}
 

@@ -62,6 +62,8 @@ type KeyCert struct {
 	Until   time.Time `json:"not_after,omitzero"`
 	Foreign bool      `json:"of_another_key,omitempty"` // it certifies another public key
 	Problem string    `json:"problem,omitempty"`        // why it cannot be read
+
+	ForeignOn []string `json:"of_another_key_on,omitempty"` // the nodes that have reported it under this key's ID, although it is for another key
 }
 
 // MostCertificates limits the certificates that are listed for one key; a CA has a handful.
@@ -88,18 +90,25 @@ func (d *KeyDetails) Spread(here string) {
 			if len(d.Beside[i].SHA256) == fsm.CertDigest {
 				d.Beside[i].complete(copy.Summaries.Items())
 			}
-			d.Beside[i].Foreign = d.Beside[i].Foreign || isForeign(copy.Summaries.Items(), digest)
 		}
 	}
 
 	for i := range d.Beside {
 		slices.Sort(d.Beside[i].Nodes)
+		d.Beside[i].findForeign(d.Copies)
 	}
 }
 
-// isForeign reports whether a node stores a certificate of another key under the key's ID. It may have another ID on other nodes.
-func isForeign(summaries []fsm.CertificateSummary, digest string) bool {
-	return slices.ContainsFunc(summaries, func(s fsm.CertificateSummary) bool { return s.Foreign && strings.HasPrefix(s.SHA256, digest) })
+// findForeign finds the nodes on which the certificate of another key has this key's ID. It may have another ID on the others.
+func (c *KeyCert) findForeign(copies []KeyCopy) {
+	foreign := func(s fsm.CertificateSummary) bool { return s.Foreign && strings.HasPrefix(s.SHA256, c.SHA256) }
+	for _, copy := range copies {
+		if slices.ContainsFunc(copy.Summaries.Items(), foreign) {
+			c.Foreign = true
+			c.ForeignOn = append(c.ForeignOn, copy.Node)
+		}
+	}
+	slices.Sort(c.ForeignOn)
 }
 
 // complete fills in a certificate of which only the digest is known, if one of the summaries is of it.
