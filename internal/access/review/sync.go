@@ -131,6 +131,7 @@ func (m MissingCopy) kind() Kind {
 
 // outcome completes a sentence whose subject is the key.
 func (m MissingCopy) outcome() string {
+	reason := strings.TrimSuffix(cmp.Or(m.Reason, string(m.State)), ".")
 	switch m.State {
 	case coverage.WayDue, coverage.WayGoing:
 		return "will be copied there now"
@@ -141,7 +142,7 @@ func (m MissingCopy) outcome() string {
 	case coverage.WayByDevice:
 		return "will be left to the HSMs to copy"
 	case coverage.WayWaits:
-		return "will be copied once the slot is active there"
+		return "cannot be copied there yet: " + reason
 	}
-	return "will not be copied there: " + strings.TrimSuffix(cmp.Or(m.Reason, string(m.State)), ".")
+	return "will not be copied there: " + reason
 }

@@ -28,6 +28,13 @@ func TestSettingsAndMissingKeys(t *testing.T) {
 	}
 }
 
+func TestReviewSaysWhyAKeyHasToWait(t *testing.T) {
+	s := withSync(healthy(3), fsm.SyncPolicy{})
+	s.Keys[slot]["node3"] = fsm.Inventory{}
+	r := dryRun(t, s, setSync(fsm.SyncPolicy{Mode: fsm.Automatic}))
+	checkSays(t, r, Next, "Missing on node3", "cannot be copied there yet: node3 has not listed its keys")
+}
+
 func TestCopyingCertificatesWithoutAKey(t *testing.T) {
 	p := fsm.SyncPolicy{Mode: fsm.Automatic, Certificates: true}
 	const subject = "Certificates without a key in slot " + slot
