@@ -37,8 +37,8 @@ func init() {
 				keyferry wait Zones ksk-2026 zsk-2026 zsk-2027 --nodes 3`)
 		}},
 		{Block: "sync waiting", Until: "to be deleted", Before: func(w *World) {
-			// A node can prove a deletion only once it has marked its token, with a random end in the label of its own key.
-			w.On("node2").Await(pkcs11Tool("Zones", "--list-objects"), `(?m)label: +keyferry\S* [0-9a-f]{16}$`)
+			// A node can prove a deletion only once it has marked its token, with a random value in the label of its own key.
+			w.On("node2").Await(pkcs11Tool("Zones", "--list-objects"), `(?m)label: +keyferry\S* [0-9a-f]{8} `)
 			deleteAsProgram(w.On("node2"), "Zones", "ksk-2026")
 		}},
 		{Block: "restore Zones", After: func(w *World) { w.On("node1").Must("keyferry wait Zones ksk-2026 --nodes 3") }},

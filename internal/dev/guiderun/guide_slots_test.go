@@ -35,7 +35,9 @@ func init() {
 			asProgram(w.On("node1"), "LegacyCA", "--keypairgen --key-type EC:prime256v1 --label ca-2016 --id 01 --usage-sign --extractable")
 		}},
 		{Block: "--serial"},
-		{Block: "--node node2,node3"},
+		{Block: "--node node2,node3", After: func(w *World) { // a script is faster than the first listing of a new token
+			w.On("node1").Await("keyferry slots sync LegacyCA --sync automatic --dry-run", "(?s)there now.*there now")
+		}},
 		{Block: "slots sync", After: func(w *World) { w.On("node1").Must("keyferry wait LegacyCA ca-2016 --nodes 3") }},
 		{Block: "slots deactivate"},
 		{Block: "slots activate"},
