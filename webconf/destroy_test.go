@@ -38,7 +38,7 @@ func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	stored, destroyed := absent, absent
 	stored.Vanished, stored.Stored, stored.Outdated = &gone, text, true
 	stored.Backup = catalog.File{Node: text, Target: text, File: text, Created: v.Now}
-	stored.Namesakes = []string{text}
+	stored.Namesakes = text
 	destroyed.Destruction, destroyed.Escrow, destroyed.Backup = &d, true, catalog.File{Node: "node2", File: text}
 	return append(list, keypages.AbsentKeyPage(absent, nil), keypages.AbsentKeyPage(stored, failed("loss", text)), keypages.AbsentKeyPage(destroyed, nil),
 		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []fsm.Vanished{gone}, failed("losses", text)))

@@ -28,7 +28,7 @@ type AbsentKey struct {
 	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
 	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates
 	NameTaken bool         `json:"name_taken,omitempty"` // another key has its ID, or a label that they may not share, and must be renamed first
-	Namesakes []string     `json:"namesakes,omitempty"`  // for each key with its ID or label, a warning that names that key and its nodes
+	Namesakes string       `json:"namesakes,omitempty"`  // for each key with its ID or label, a line that names that key and its nodes
 	Escrow    bool         `json:"in_escrow"`            // it can be recovered from escrow
 	Stored    string       `json:"stored,omitempty"`     // the name by which this node opens that backup
 	Problem   string       `json:"problem,omitempty"`    // why this node cannot, and what to do instead
@@ -81,7 +81,7 @@ func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
 		k.Vanished = &v
 	}
 
-	k.Namesakes = namesakeWarnings(s, slot, node, h)
+	k.Namesakes = strings.Join(namesakeWarnings(s, slot, node, h), "\n")
 	k.NameTaken = catalog.NamesIn(s, slot).Other(h)
 	source, readable := catalog.SourceOf(s, slot, fp, node)
 	b := source.Backup

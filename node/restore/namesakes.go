@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/sys/text"
@@ -19,6 +20,14 @@ type namesake struct {
 	id, label   bool     // which names it has taken; neither if the two may share the label
 	nodes       []string // where it has them; a node that is down has not followed a rename
 	known       string   // its label on the first of those nodes
+}
+
+// NamesakeWarnings returns the lines of Namesakes. That field is no slice, because released programs may compare an AbsentKey.
+func (k AbsentKey) NamesakeWarnings() []string {
+	if k.Namesakes == "" {
+		return nil
+	}
+	return strings.Split(k.Namesakes, "\n")
 }
 
 // namesakeWarnings returns a warning for each namesake of an absent key. here is the node that would restore it.

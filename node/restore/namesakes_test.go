@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,5 +58,19 @@ func TestKeyThatIsBeingDestroyedTakesNoName(t *testing.T) {
 
 	if warnings := namesakeWarnings(s, slot, "node1", fsm.Held{Class: fsm.PrivateKey, ID: other.ID}); len(warnings) > 0 {
 		t.Errorf("got the warnings %q", warnings)
+	}
+}
+
+func TestEachLineIsOneWarning(t *testing.T) {
+	t.Parallel()
+	if warnings := (AbsentKey{}).NamesakeWarnings(); len(warnings) > 0 {
+		t.Errorf("a key without a namesake has the warnings %q", warnings)
+	}
+
+	broken := namesake{fingerprint: "ab12", id: true, nodes: []string{"node1"}, known: "two\nlines"}
+	want := []string{broken.warning("node1"), broken.warning("node2")}
+	got := AbsentKey{Namesakes: strings.Join(want, "\n")}.NamesakeWarnings()
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

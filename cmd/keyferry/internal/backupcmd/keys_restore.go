@@ -213,7 +213,7 @@ func (r *keysRestore) warn(c wayback.Choice, named bool) {
 		return
 	}
 
-	warnings := slices.Clone(c.Absent.Namesakes)
+	warnings := c.Absent.NamesakeWarnings()
 	if c.Way == wayback.Backup && c.Absent.DrillFailed {
 		warnings = append(warnings, "the key has failed in a drill. If this fails too, try an older backup, or a node with another HSM.")
 	}
