@@ -96,10 +96,10 @@ func existingAES(ctx context.Context, a *base.App, slot string, n issuing.NewKey
 	q := api.ImportWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, NewKey: issuing.NewKey{Label: n.Label}, WrappedKey: wrapped}
 	_, err = base.Foresee(ctx, a, api.ImportWrappedKey, q)
 	switch refusal, _ := errors.AsType[*api.Error](err); {
-	case err == nil:
-		e.Differs("it is another key than the one in the file")
-	case refusal == nil:
+	case err != nil && refusal == nil:
 		return nil, err
+	case err == nil, refusal.Reason == acts.KeyExists: // the import checks the names only after it has compared the keys
+		e.Differs("it is another key than the one in the file")
 	case refusal.Reason != acts.KeyImported:
 		e.Differs("Keyferry cannot confirm that it is the one in the file: %v", err)
 	}
