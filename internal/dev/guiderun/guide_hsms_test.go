@@ -92,6 +92,7 @@ var movingSteps = []Step{
 	{Block: "replace-owner"},
 	{Block: "identity list", Until: `node4 .* valid .*\n\z`},
 	{Block: "code --again"},
+	{Block: "backup create"},
 	{Block: "slots remove"},
 	{Block: "--losses"},
 	{Block: "nodes remove", After: func(w *World) {
