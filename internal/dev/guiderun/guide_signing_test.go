@@ -43,7 +43,7 @@ func init() {
 		}},
 		{Block: "keyferry-client status", On: "app"},
 		{Block: "clients open", Fails: true, After: func(w *World) { approve(w, "sara", "sam") }},
-		{Block: "clients show"},
+		{Block: "clients show", Until: `open until [^;\n]+\n`}, // the node reports the first contact within seconds
 		{Block: "osslsigncode sign", On: "app", After: func(w *World) {
 			w.On("app").Must("cp signed.ps1 /mnt")
 			w.On("node1").Must("mv /mnt/signed.ps1 .")
