@@ -349,6 +349,9 @@ func (id *Identity) certify(s *fsm.State, request []byte, now time.Time) ([]byte
 		poc = id.next
 	}
 	id.mu.Unlock()
+	if pok == nil && !id.HoldsOwner() { // a node may ask the former holder while the owner is being replaced
+		return nil, errs.Mark(errs.ErrUnavailable, "node %s does not have the owner key", id.node.cfg.Name)
+	}
 	if pok == nil {
 		return nil, errAdminClosed
 	}
