@@ -1,5 +1,7 @@
 package guiderun
 
+import "time"
+
 const (
 	settingsFile  = "/etc/keyferry/keyferry.toml"
 	exampleSerial = "34c22cb505b6417e"
@@ -19,6 +21,8 @@ func startTPM(w *World, m *Machine) {
 
 // signRequest carries a request of a node to the offline owner, and its certificate back.
 func signRequest(w *World, name string) {
+	time.Sleep(time.Second) // certificates count in seconds, and only a later one is a renewal
+
 	w.On(name).Must("keyferry identity gen-csr --store /root/certs; cp /root/certs/*.csr /media/stick")
 	serial := w.find(w.On(name).Must("ls /root/certs"), `(\w+)\.csr`, 0)
 	w.On("root").Type("keyferry identity import-csr /media/stick/" + serial + ".csr; keyferry identity sign 1 sn:" + serial +
