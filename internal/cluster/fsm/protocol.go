@@ -12,7 +12,7 @@ import (
 //
 // So a cluster can be upgraded node by node: as long as one member speaks an older Protocol, all write only what that
 // one reads, also in snapshots. What is new begins with the last node.
-const Protocol = 7
+const Protocol = 8
 
 // Protocols in which something began that cannot be told by a command alone.
 const (
