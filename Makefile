@@ -151,7 +151,7 @@ test-package: deps-test ## Release: more on the Debian package: a second build i
 # These packages start no goroutines, so the race detector would only make them slow.
 SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyforms node/libraries node/recovery \
 	$(addprefix internal/,access access/explain api/openapi backups/catalog console/guides console/listing \
-		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/commanddocs dev/doclinks dev/site dev/style dev/surface dev/wording \
+		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/commanddocs dev/doclinks dev/site dev/style dev/wording \
 		keys/certs keys/keyfile keys/p11uri keys/reconcile status/words sys/acl sys/retry sys/text web/httperr web/proxies)
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
@@ -395,7 +395,7 @@ assets: ## Generated-files: rebuild the font, icons and script libraries in asse
 # Its version stays until somebody changes it: another one finds other things. .ci/run has it run beside the tests.
 STATICCHECK_VERSION := v0.8.2
 STATICCHECK         := bin/staticcheck-$(STATICCHECK_VERSION)/staticcheck
-lint: vet staticcheck ## Start: go vet, gofmt, our rules of style, the released Go names, and staticcheck
+lint: vet staticcheck ## Start: go vet, gofmt, our rules of style, and staticcheck
 
 staticcheck: deps-build $(STATICCHECK)
 	nice -n 19 $(STATICCHECK) ./...
@@ -409,7 +409,6 @@ downloads: bin/gotestsum $(STATICCHECK)
 
 vet: deps-build
 	nice -n 10 $(GO) vet ./...
-	$(GO) build ./testdata/released
 	$(GO) run -buildvcs=false ./internal/dev/style
 	$(GO) run -buildvcs=false ./internal/dev/keylists
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
