@@ -57,7 +57,7 @@ release-tools:
 
 release test-release check-release: export GOTOOLCHAIN := $(RELEASE_GO)
 release test-release: export PATH := $(PATH):$(abspath $(RELEASE_TOOLS))/bin
-release test-release: export VERSION = $(shell packaging/version v1.2.0)
+release test-release: export VERSION = $(shell packaging/version v1.3.0)
 release test-release: export SOURCE_DATE_EPOCH ?= $(or $(call COMMIT,%ct),$(shell stat -c %Y go.mod))
 release test-release: export REVISION ?= $(call COMMIT,%H)
 release: deps-build release-tools ## Release: build everything that users download in release/; KEY signs it with gpg; MAINTAINER="Name <address>"

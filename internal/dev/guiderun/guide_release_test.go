@@ -9,7 +9,7 @@ const (
 
 // download stands in for a release. The tools that check it do not look into the package.
 func download(w *World) {
-	w.On("node1").Must("echo package >keyferry_1.2.0_amd64.deb; sha256sum keyferry_1.2.0_amd64.deb >SHA256SUMS")
+	w.On("node1").Must("echo package >keyferry_1.3.0_amd64.deb; sha256sum keyferry_1.3.0_amd64.deb >SHA256SUMS")
 }
 
 // signDownload signs the checksums as the maintainer does, with a key that the reader does not know yet.
@@ -28,8 +28,8 @@ func asContainer(w *World) {
 	desk.Must("keyferry demo --container --story --dir=/demo >demo.log 2>&1 & demo=$!")
 	repeat(5*time.Minute, func() bool { return !desk.Try("grep -q Ctrl-C demo.log || test ! -e /proc/$demo").Failed })
 
-	w.Means("docker load -i keyferry-demo_1.2.0_image_amd64.tar", ": the machine has the programs of the image")
-	w.Means("docker run --rm -p 127.0.0.1:8440-8442:8440-8442 keyferry-demo:1.2.0", "cat demo.log")
+	w.Means("docker load -i keyferry-demo_1.3.0_image_amd64.tar", ": the machine has the programs of the image")
+	w.Means("docker run --rm -p 127.0.0.1:8440-8442:8440-8442 keyferry-demo:1.3.0", "cat demo.log")
 	w.Means("docker exec -it CONTAINER sh", ": this is its shell")
 }
 
