@@ -38,10 +38,16 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "Slot {{ $labels.slot }} is closed on {{ $labels.node }}: applications there may not be able to use its keys." }
+      # The best report counts here: a node that is cut off does not see the nodes that still sign.
+      - alert: KeysUnusable
+        expr: min without (instance) (keyferry_keys_unusable) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "Keys of slot {{ $labels.slot }} that no node can use: {{ $value }}. WebConf names them, and says what to do." }
       - alert: KeysNotOnEnoughNodes
         expr: max without (instance, ready) (keyferry_slot_keys{ready="false"}) > 0
         for: 5m
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations: { summary: "Keys of slot {{ $labels.slot }} that are not on enough nodes: {{ $value }}. Key coverage says why, and what to do." }
       - alert: KeysNotListed
         expr: max without (instance, what) (keyferry_overdue_seconds{what="keys"}) > 60
@@ -140,7 +146,7 @@ groups:
       - alert: StatusProblem
         expr: |
           max without (instance, severity) (keyferry_problem{severity="bad",
-            kind!~"no_majority|module_down|slot_closed|owner_expires|identity_expires|console_certificate_expires|certificate_expires"}) > 0
+            kind!~"no_majority|module_down|slot_closed|keys_unusable|owner_expires|identity_expires|console_certificate_expires|certificate_expires"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "Problem {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. WebConf says what to do." }

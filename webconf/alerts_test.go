@@ -98,11 +98,15 @@ func alertCases() []alertCase {
 			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "account/anna")
 			pagetest.CloseSeat(v, "Slot01", "node3", fsm.Manual, "")
 			pagetest.BackUp(v.State)
-		}, []string{`SlotClosed node="node3",slot="Slot01"`}},
+		}, []string{`SlotClosed node="node3",slot="Slot01"`, `KeysUnusable slot="Slot01"`}},
 		{"missing", func(v s) {
 			v.Coverage[0].Nodes["node2"], v.Coverage[0].Holders = coverage.Missing, []string{"node1", "node3"}
 			v.Summary = coverage.Summarize(v.Coverage)
 		}, []string{`KeysNotOnEnoughNodes slot="Slot01"`, `StatusProblem kind="keys_missing"`}},
+		{"unusable", func(v s) {
+			pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) { n.Answers = false })
+			v.Coverage[0].Holders = []string{"node2"}
+		}, []string{`KeysUnusable slot="Slot01"`, `NodeUnreachable node="node2"`}},
 		{"hanging", func(v s) {
 			pagetest.ChangeHealth(v, "node2", func(n *acts.Seen) {
 				n.Health.Overdue = []acts.Overdue{{What: acts.DueKeys, Name: "Slot01", Since: v.Now.Add(-time.Hour), Cause: acts.CauseHSM}}

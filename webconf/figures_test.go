@@ -207,11 +207,15 @@ func checkSums(t *testing.T, c randomCluster, f *figures.Cluster) {
 func checkAlerts(t *testing.T, f *figures.Cluster, alerts []situation.Alert) {
 	t.Helper()
 	closed := map[string]situation.SomeNodes{}
+	unusable := map[string]bool{}
 	var missing string
 	for _, a := range alerts {
 		for _, p := range a.Problems() {
 			if p.Kind == "keys_missing" {
 				missing = p.Text
+			}
+			if p.Kind == "keys_unusable" {
+				unusable[p.Subject] = true
 			}
 		}
 		for _, p := range situation.Separate(a.Problems()) {
@@ -227,6 +231,9 @@ func checkAlerts(t *testing.T, f *figures.Cluster, alerts []situation.Alert) {
 	}
 
 	for _, s := range f.Slots {
+		if n := s.Keys.Unusable + s.Keys.Waiting; (n > 0) != unusable[s.Label] {
+			t.Errorf("no node can use %d keys of slot %s, but the alerts are %v", n, s.Label, unusable)
+		}
 		if !slices.Equal(slices.Sorted(slices.Values(closed[s.Label])), slices.Sorted(slices.Values(slices.Concat(s.Resting, s.Waiting)))) {
 			t.Errorf("the alerts have slot %s closed on %v", s.Label, closed[s.Label])
 		}

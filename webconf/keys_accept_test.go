@@ -54,7 +54,7 @@ func TestAcceptKeys(t *testing.T) {
 		return all
 	}
 
-	if p := problems(); !strings.Contains(p, "warn: 3 keys cannot be copied to other nodes.") ||
+	if p := problems(); !strings.Contains(p, "warn: 3 keys cannot be copied to other nodes: stays-1, stays-2 and stays-3.") ||
 		strings.Contains(p, "missing on some nodes") || strings.Contains(p, "Create a package") || strings.Contains(p, "Copy them") {
 		t.Errorf("the problems are\n%s", p)
 	}

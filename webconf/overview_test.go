@@ -52,12 +52,12 @@ func TestOverview(t *testing.T) {
 		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad mute mute mute", "bad mute mute", []string{"no_majority"}},
 		"after a power cut": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "") },
-			"bad: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
+			"bad: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed > keys_unusable"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
 			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
 		}, "bad: 2 keys are usable, and 2 are in a closed slot. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
-			[]string{"slot_closed > keys_not_backed_up"}},
+			[]string{"slot_closed > keys_unusable keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
@@ -67,11 +67,19 @@ func TestOverview(t *testing.T) {
 			[]string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
-		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {
+		"a node is offline, and the others have deactivated a slot": {func(v *situation.Situation) {
+			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "account/alice")
+			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "account/alice")
+			pagetest.SetPresence(v, "Slot01", coverage.SlotDown, "node1", "node2")
+			pagetest.TakeOffline(v, "node3")
+		}, "bad: 2 of 4 keys are not usable on any node. All are backed up.", "bad warn mute ok", "ok ok bad",
+			[]string{"keys_unusable", "node_offline", "note slot_closed"}},
+		"a root slot is deactivated, and a node is offline": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "account/alice")
 			pagetest.TakeOffline(v, "node3")
-			v.Coverage[slices.IndexFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })].Holders = []string{"node3"}
-		}, "bad: 1 of 4 keys is not usable on any node, and 1 is in a closed slot. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline", "note slot_closed"}},
+			v.Coverage[0].Holders = []string{"node3"}
+		}, "warn: 2 keys are usable, but 3 are not confirmed on node3. 2 are in a closed slot. All are backed up.", "bad warn mute ok", "ok ok bad",
+			[]string{"node_offline", "note slot_closed"}},
 		"a node never had a slot": {func(v *situation.Situation) {
 			delete(v.State.Slots["Slot01"].Seats, "node3")
 			pagetest.SetPresence(v, "Slot01", coverage.SlotDown, "node3")

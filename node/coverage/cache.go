@@ -39,7 +39,7 @@ type cachedSlot struct {
 
 // inputs are all that the coverage of a slot depends on, besides the time.
 type inputs struct {
-	state    *fsm.State // for its members, trust, acceptances and destructions
+	state    *fsm.State // for its members, trust, acceptances, destructions and orders to seal
 	slot     fsm.Slot
 	held     map[string]fsm.Inventory
 	packages map[string]fsm.Package // of the slot
@@ -55,7 +55,7 @@ func (a inputs) same(b inputs) bool {
 	s := a.state
 	t := b.state
 	return s == t || (cow.Same(a.held, b.held) && cow.Same(s.Nodes, t.Nodes) && cow.Same(s.Trust, t.Trust) &&
-		cow.Same(s.Accepted, t.Accepted) && cow.Same(s.Destroyed, t.Destroyed) && reflect.DeepEqual(a.slot, b.slot) &&
+		cow.Same(s.Accepted, t.Accepted) && cow.Same(s.Destroyed, t.Destroyed) && cow.Same(s.Seals, t.Seals) && reflect.DeepEqual(a.slot, b.slot) &&
 		slices.Equal(s.Copies(a.slot.Label).Unusable(), t.Copies(a.slot.Label).Unusable()) &&
 		(cow.Same(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages)))
 }
@@ -152,7 +152,7 @@ func (s *Summary) add(more Summary) {
 func looksSame(a, b []KeyCoverage) bool {
 	var p, q KeyCoverage // the previous pair, whose maps are equal
 	return slices.EqualFunc(a, b, func(x, y KeyCoverage) bool {
-		same := x.Key == y.Key && x.Alone == y.Alone &&
+		same := x.Key == y.Key && x.Alone == y.Alone && x.Confined == y.Confined &&
 			x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) &&
 			((cow.Same(x.Nodes, p.Nodes) && cow.Same(y.Nodes, q.Nodes)) || maps.Equal(x.Nodes, y.Nodes)) &&
 			((cow.Same(x.Reasons, p.Reasons) && cow.Same(y.Reasons, q.Reasons)) || maps.Equal(x.Reasons, y.Reasons)) &&

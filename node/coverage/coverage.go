@@ -56,6 +56,7 @@ type KeyCoverage struct {
 	Deletion *Deletion `json:"deletion,omitempty"` // set if a program has deleted it or its certificates on a node, and others are about to follow
 
 	Stays    bool            `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
+	Confined bool            `json:"confined,omitempty"` // it stays, is on one token, and was not made non-extractable by Keyferry after its copies
 	Accepted *fsm.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
 
 	Since   time.Time   `json:"since"`                         // when the first node reported it
@@ -116,8 +117,8 @@ func (k KeyCoverage) TokenWords(nodes []string) string {
 	return SameTokenWords(nodes)
 }
 
-// Complete reports whether every node that should have the key has it.
-func (k KeyCoverage) Complete() bool { return !k.has(^completeSet) }
+// Complete reports whether every node that should have the key has it, and the key is not confined to one token.
+func (k KeyCoverage) Complete() bool { return !k.Confined && !k.has(^completeSet) }
 
 // Of returns the coverage of all keys. It is a pure function of the state, the health of the nodes and the time, at which
 // packages expire. Its cost is linear in keys times nodes; a Cache is faster for repeated calls.
@@ -288,6 +289,7 @@ func (c *comparison) describe(k *KeyCoverage) {
 	k.Device = c.slot.Sync.Mode == fsm.ByDevice
 	k.Same = c.groups
 	k.Stays = !k.Device && isPermanent(k.obstacle)
+	k.Confined = c.confined(k)
 	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
 		k.Accepted = new(a)
 	}
@@ -399,10 +401,10 @@ func namedLike(held map[string]fsm.Inventory, key KeyName) map[name][]string {
 // A Summary counts keys by how completely the nodes have them.
 type Summary struct {
 	Keys       int      `json:"keys"`       // all keys
-	Everywhere int      `json:"everywhere"` // keys that are present on every node
-	Gaps       int      `json:"gaps"`       // keys that are missing or differ on a node, unless that is accepted
+	Everywhere int      `json:"everywhere"` // keys that are present on every node, and are not counted in Gaps or Accepted
+	Gaps       int      `json:"gaps"`       // keys that are missing or differ on a node, or are on one token and cannot be copied, unless that is accepted
 	Stuck      int      `json:"stuck"`      // those of Gaps that cannot be copied
-	Accepted   int      `json:"accepted"`   // keys that are missing on a node, which a person has accepted
+	Accepted   int      `json:"accepted"`   // keys that would be in Gaps, but that a person has accepted
 	Incomplete int      `json:"incomplete"` // keys that a node has without their current names or objects; they may also be missing on others
 	Unknown    int      `json:"unknown"`    // keys without a known gap, for which a node is offline or its slot is closed
 	Alone      []string `json:"alone"`      // labels of the keys that only one node has
@@ -415,7 +417,7 @@ func (s Summary) Open() int { return s.Gaps - s.Stuck }
 func Summarize(list []KeyCoverage) Summary {
 	s := Summary{Keys: len(list), Alone: []string{}}
 	for _, k := range list {
-		gap := k.Lacks()
+		gap := k.Lacks() || k.Confined
 		unknown := k.has(unknownSet)
 		incomplete := k.Incomplete()
 		if incomplete {
@@ -456,6 +458,3 @@ func (k KeyCoverage) Lacks() bool {
 	}
 	return k.has(gapSet)
 }
-
-// Stuck reports whether the key cannot be copied to nodes that lack it. A user can accept that, which leaves only gaps that can be closed.
-func (k KeyCoverage) Stuck() bool { return k.Stays && k.Accepted == nil && (k.Lacks() || k.Alone) }

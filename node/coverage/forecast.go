@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Forecast predicts the effects if a node restarts now: which slots stay closed, and which applications stop.
+// A Forecast predicts the effects if a node restarts now: which slots stay closed, which keys no node can use, and which applications stop.
 type Forecast struct {
 	Node     string         `json:"node"`
 	Sentence string         `json:"sentence"`         // a summary, for display
@@ -28,6 +28,8 @@ type SlotForecast struct {
 	Opens bool     `json:"opens"`         // whether it is activated automatically
 	Why   string   `json:"why,omitempty"` // why it does not, and who must open it
 	Apps  []string `json:"applications"`  // the applications that use it on the node
+
+	Unusable []KeyName `json:"unusable_keys,omitempty"` // the keys that no node can use until the slot is active on this node again
 }
 
 // An AppForecast is the forecast for one application on the node.
@@ -48,6 +50,14 @@ func (f Forecast) Closed() []string {
 	return list
 }
 
+// UnusableKeys counts the keys that no node can use during the restart.
+func (f Forecast) UnusableKeys() (n int) {
+	for _, s := range f.Slots {
+		n += len(s.Unusable)
+	}
+	return n
+}
+
 // Stopped returns the applications that do not come back automatically.
 func (f Forecast) Stopped() []string {
 	var list []string
@@ -63,6 +73,8 @@ func (f Forecast) Stopped() []string {
 type Surroundings struct {
 	Seen   map[string]acts.Seen // by node
 	Voters []string
+
+	UsableOnlyOn map[string]map[string][]KeyName // by node and slot: the keys that no other node can use now
 }
 
 // NewForecast predicts a restart of a node from the replicated state and the health reports, so any node can compute it for any other.
@@ -86,10 +98,14 @@ func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
 			slot.Why = "it is activated automatically when the passphrase of the node key has been entered"
 		}
 		slot.Opens = slot.Why == ""
+		slot.Unusable = around.UsableOnlyOn[node][label]
 		f.Slots = append(f.Slots, slot)
 	}
 	f.forecastApps(s)
 	f.Sentence = f.sentence()
+	if n := f.UnusableKeys(); n > 0 {
+		f.Sentence += fmt.Sprintf(" Meanwhile, %s cannot be used on any node.", acts.Plural(n, "key"))
+	}
 	return f
 }
 

@@ -39,7 +39,8 @@ func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 // noSlot says what it means for a key that a node does not have the slot.
 func (c *comparison) noSlot(node string, stays bool) string {
 	if stays {
-		return fmt.Sprintf("%s does not have slot %q, and creating it would not bring the key, which stays in its HSM", node, c.slot.Label)
+		return fmt.Sprintf("%s does not have slot %q, and Keyferry cannot copy the key to a new token. "+
+			"If the node has a clone of the key's token, create the slot there with that clone", node, c.slot.Label)
 	}
 	return fmt.Sprintf("%s does not have slot %q: create it there first", node, c.slot.Label)
 }

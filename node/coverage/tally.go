@@ -12,9 +12,9 @@ import (
 type SlotTally struct {
 	Slot   string
 	Wanted int                         // nodes on which a key must be to count as ready
-	Ready  int                         // keys that are
+	Ready  int                         // keys that are, without confined ones
 	Waits  int                         // keys that are not, unless that is accepted
-	Stuck  int                         // keys that cannot be copied to nodes that lack them, unless that is accepted
+	Stuck  int                         // keys that cannot be copied although they need further copies, unless that is accepted
 	Stays  int                         // keys that stay where they are on purpose
 	On     map[string]map[Presence]int // keys by node and presence
 	Alone  map[string]int              // keys by the one node that holds them
@@ -62,7 +62,7 @@ func (t *SlotTally) add(k KeyCoverage, required requirement, now time.Time) {
 	}
 
 	switch {
-	case required.metBy(present):
+	case !k.Confined && required.metBy(present):
 		t.Ready++
 	case k.Accepted == nil && !k.Leaves():
 		t.Waits++

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
@@ -96,7 +97,8 @@ func setRotation(c *call, q api.SetRotationRequest) (api.SetRotationResponse, er
 }
 
 func listForecasts(c *call, q api.ListForecastsRequest) ([]coverage.Forecast, error) {
-	list := c.m.Forecasts()
+	list := c.situation().Forecasts()
+	slices.SortFunc(list, func(a, b coverage.Forecast) int { return strings.Compare(a.Node, b.Node) })
 	if q.Node == "" {
 		return orEmpty(list), nil
 	}

@@ -42,7 +42,7 @@ func copiesTone(k *coverage.KeyCoverage, updating bool) string {
 	case k.Incomplete() && !updating, k.Lacks() && !accepted:
 		return words.Bad
 	// The key would be lost with one token, its certificates differ, or a program has deleted it or its certificates on a node.
-	case k.Single() && !accepted, k.Differ && !updating, k.Deletion != nil:
+	case k.Single() && !accepted, k.Stuck(), k.Differ && !updating, k.Deletion != nil:
 		return words.Warn
 	// Nothing needs action, but green would claim too much: a node cannot confirm its copy or is being updated, a gap or a single copy
 	// was accepted, or only one node holds the key.
@@ -146,6 +146,9 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 		list = append(list, "Only on "+words.And(k.Counted()))
 	}
 
+	if k.Confined {
+		list = append(list, "Cannot be copied")
+	}
 	if k.Differ {
 		list = append(list, "Certificates differ")
 	}

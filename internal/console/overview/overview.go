@@ -208,6 +208,8 @@ func (s *survey) copiesCell(k situation.KeyCounts, figure string) Cell {
 		return Cell{}
 	case k.Missing.Count+k.Incomplete.Count > 0:
 		return s.cell(warn, figure, "keys are missing or incomplete on some nodes")
+	case k.Confined > 0:
+		return s.cell(warn, figure, "keys cannot be copied")
 	case k.AtRisk > 0:
 		return s.cell(warn, figure, "keys have only one copy")
 	case k.Unconfirmed.Count > 0:
@@ -218,6 +220,8 @@ func (s *survey) copiesCell(k situation.KeyCounts, figure string) Cell {
 		return neutralCell(figure, "a change is being copied to other nodes")
 	case k.Accepted > 0:
 		return neutralCell(figure, "keys are accepted as missing on some nodes")
+	case k.Excused > 0:
+		return neutralCell(figure, "keys are accepted with only one copy")
 	case k.Hidden > 0:
 		return neutralCell("By HSM", "only the HSM knows how many copies it keeps")
 	case k.Fewest == 1:

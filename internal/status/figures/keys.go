@@ -21,7 +21,7 @@ func keyFigure(v *situation.Situation, k situation.KeyCounts, bare situation.Som
 
 	parts := situation.NonEmpty(situation.Part{Count: k.Complete, State: "complete"}, situation.Part{Count: k.Vanished, State: "vanished"})
 	f := breakdown("key", keyTone(v, k), append(parts, k.Exceptions()...))
-	if k.AtRisk > 0 && f.Mark.Tone != bad {
+	if k.AtRisk > k.Confined && f.Mark.Tone != bad { // the parts name the confined keys
 		f.Mark.Word += "; " + singleCopies(k)
 	}
 	if f.Mark.Tone == mute && k.Unconfirmed.Count+k.Updating == 0 {
@@ -35,7 +35,7 @@ func keyTone(v *situation.Situation, k situation.KeyCounts) string {
 	switch {
 	case k.Vanished+k.Incomplete.Count > 0, k.Missing.Count > 0 && !v.OnlyUnreleased():
 		return bad
-	case k.Missing.Count+k.AtRisk > 0:
+	case k.Missing.Count+k.Confined+k.AtRisk > 0:
 		return warn
 	}
 	return mute

@@ -69,10 +69,13 @@ var (
 	gaugeReady = gauge("slot_keys",
 		"Number of keys in the slot that are (ready=\"true\") or are not (ready=\"false\") on as many nodes as the slot "+
 			"requires, and on as many different tokens, or on all tokens if the slot has fewer. "+
-			"Only nodes on which the key has the state present count. "+
+			"Only nodes on which the key has the state present count, and a key that can never leave its only token is never ready. "+
 			"A key on too few nodes is not counted if it is being deleted, or a person has accepted that it stays in its HSM.", "slot", "ready")
+	gaugeUnusable = gauge("keys_unusable",
+		"Number of keys in the slot that no node can use, because each node that has them is offline, or its slot is closed or does not work. "+
+			"Accepted keys count. Keys in a slot that is closed on purpose do not.", "slot")
 	gaugeStays = gauge("keys_staying",
-		"Number of keys in the slot that cannot be copied to the nodes that lack them, such as non-extractable keys. "+
+		"Number of keys in the slot that cannot be copied, such as non-extractable keys, and that some node lacks or only one token has. "+
 			"accepted=\"true\" counts those for which a person has accepted that they stay in their HSM.", "slot", "accepted")
 	gaugeReadyNodes = gauge("slot_ready_nodes",
 		"Number of nodes that must have a key of this slot before keyferry_slot_keys counts the key as ready.", "slot")
@@ -248,6 +251,18 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)
+	}
+	measureOutages(v, put)
+}
+
+func measureOutages(v *situation.Situation, put Sink) {
+	outages := v.Outages()
+	for label := range v.State.Slots {
+		n := 0
+		if o := outages[label]; !o.Starting {
+			n = len(o.Keys)
+		}
+		put(gaugeUnusable, float64(n), label)
 	}
 }
 

@@ -24,6 +24,8 @@ type KeyCounts struct {
 	Updating     int   // it, or a change of it, is being copied
 	PartlyClosed Share // it is usable, but its slot is closed on other nodes
 	Accepted     int   // it is missing on some nodes, and people have accepted that
+	Confined     int   // it is on one token, and can never be copied
+	Excused      int   // like Confined, but people have accepted that
 	Complete     int   // each node that should have it shows it now
 
 	// Whether the keys can be used. These also add up to All.
@@ -86,7 +88,9 @@ func (c KeyCounts) Faults() []Part {
 
 // Exceptions returns the states of all keys that are not complete.
 func (c KeyCounts) Exceptions() []Part {
-	return append(c.Faults(), NonEmpty(Part{c.Closed, InClosedSlot}, Part{c.Updating, "being updated"}, Part{c.Accepted, "accepted with gaps"})...)
+	others := NonEmpty(Part{c.Closed, InClosedSlot}, Part{c.Updating, "being updated"}, Part{c.Accepted, "accepted with gaps"},
+		Part{c.Confined, "cannot be copied"}, Part{c.Excused, "accepted with one copy"})
+	return append(c.Faults(), others...)
 }
 
 // CountKeys counts the keys of the cluster, and those of each slot.
@@ -100,7 +104,7 @@ func (v *Situation) CountKeys() (all KeyCounts, bySlot map[string]KeyCounts) {
 	}
 
 	for _, k := range coverage.Groups(v.Coverage) {
-		s := keyStanding{usable: true}
+		s := keyStanding{use: usable}
 		if !open[k.Slot] || !k.Complete() {
 			s = v.standingOf(k.KeyCoverage, tokens[k.Slot])
 		}
@@ -130,19 +134,19 @@ func (v *Situation) IsInClosedSlot(k *coverage.KeyCoverage) bool {
 type keyStanding struct {
 	lacking, incomplete, closed, unknown SomeNodes
 
-	usable   bool // on some node
+	use      keyUse
 	missing  bool // the gap is neither accepted nor about to close
 	copying  bool // it is on its way to the nodes that lack it
 	updating bool // a change of it is on its way
-	resting  bool // a token that had it is closed on purpose
-	waiting  bool // a token that had it waits to be activated
+	shut     bool // a closed token had it
 	hindered bool // a closed token is not known to have it, or is not meant to be closed
 }
 
-func (s keyStanding) inClosedSlot() bool { return !s.usable && (s.resting || s.waiting) }
+func (s keyStanding) inClosedSlot() bool { return s.use != usable && s.shut }
 
 func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStanding {
 	s := keyStanding{missing: v.openGap(k), copying: v.Copying(k), updating: v.Updating(k)}
+	s.use = v.useOf(k.Slot, tokens, k.Holders)
 	for _, t := range tokens {
 		switch p := k.Nodes[t.Node]; {
 		case p == coverage.LeftOut:
@@ -151,11 +155,9 @@ func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStandi
 		case t.Online && t.State == fsm.Down:
 			held := slices.Contains(k.Holders, t.Node)
 			s.closed = append(s.closed, t.Node)
-			s.resting = s.resting || (held && t.Resting)
-			s.waiting = s.waiting || (held && !t.Resting)
+			s.shut = s.shut || held
 			s.hindered = s.hindered || !held || !t.Resting
 		case t.Active() && (p == coverage.Present || p == coverage.Incomplete):
-			s.usable = true
 			if p == coverage.Incomplete && !s.updating {
 				s.incomplete = append(s.incomplete, t.Node)
 			}
@@ -171,18 +173,18 @@ func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStandi
 func (c *KeyCounts) add(k coverage.Group, s keyStanding) {
 	c.addState(k, s)
 
-	switch {
-	case s.usable:
+	switch s.use {
+	case usable:
 		c.Usable += k.Keys
-	case s.resting:
+	case resting:
 		c.Resting += k.Keys
-	case s.waiting:
+	case waiting:
 		c.Waiting += k.Keys
 	default:
 		c.Unusable += k.Keys
 	}
 
-	if s.usable && (s.missing || s.hindered || len(s.incomplete)+len(s.unknown) > 0) {
+	if s.use == usable && (s.missing || s.hindered || len(s.incomplete)+len(s.unknown) > 0) {
 		c.Impaired += k.Keys
 	}
 	if s.missing && k.Stays {
@@ -209,7 +211,7 @@ func (c *KeyCounts) addState(k coverage.Group, s keyStanding) {
 		c.Incomplete.Add(k.Keys, s.incomplete)
 	case s.inClosedSlot():
 		c.Closed += k.Keys
-	case !s.usable || len(s.unknown) > 0:
+	case s.use != usable || len(s.unknown) > 0:
 		c.Unconfirmed.Add(k.Keys, s.unknown)
 	case changing && !s.hindered:
 		c.Updating += k.Keys
@@ -217,6 +219,10 @@ func (c *KeyCounts) addState(k coverage.Group, s keyStanding) {
 		c.PartlyClosed.Add(k.Keys, s.closed)
 	case len(s.lacking) > 0:
 		c.Accepted += k.Keys
+	case k.Confined && k.Accepted == nil:
+		c.Confined += k.Keys
+	case k.Confined:
+		c.Excused += k.Keys
 	default:
 		c.Complete += k.Keys
 	}

@@ -27,6 +27,8 @@ type SlotCopies struct {
 
 	closed   int // those of Unknown for which only a closed slot is the reason
 	updating int // keys that are being copied
+	confined int // keys that are on one token, and can never be copied
+	excused  int // like confined, but accepted by a user
 }
 
 // An Offer is a package that can be created now. It is zero if there is none.
@@ -43,6 +45,8 @@ func (s SlotCopies) Mark() words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "missing", Word: words.Plural(s.Missing, "key") + " missing"}
 	case s.Incomplete > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: words.Plural(s.Incomplete, "key") + " incomplete"}
+	case s.confined > 0:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: words.Plural(s.confined, "key") + " cannot be copied"}
 	case s.Unknown > 0 && s.closed == s.Unknown:
 		return words.PresenceMark(coverage.SlotDown)
 	case s.Unknown > 0:
@@ -51,6 +55,8 @@ func (s SlotCopies) Mark() words.Mark {
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Being updated"}
 	case s.Accepted > 0:
 		return words.Mark{Tone: words.Mute, Icon: "check", Word: "Gaps accepted"}
+	case s.excused > 0:
+		return words.Mark{Tone: words.Mute, Icon: "check", Word: "Single copies accepted"}
 	case s.Keys == 0:
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "No keys"}
 	case len(s.Absent) > 0:
@@ -71,7 +77,8 @@ func (v *Situation) Copies() (list []SlotCopies) {
 	for label, slot := range v.State.Slots {
 		n := counts[label]
 		s := SlotCopies{Slot: label, Policy: slot.Sync, Keys: n.All, Missing: n.Missing.Count, Accepted: n.Accepted, Incomplete: n.Incomplete.Count,
-			Unknown: n.Unconfirmed.Count + n.PartlyClosed.Count + n.Closed, closed: n.PartlyClosed.Count + n.Closed, updating: n.Updating}
+			Unknown: n.Unconfirmed.Count + n.PartlyClosed.Count + n.Closed, closed: n.PartlyClosed.Count + n.Closed, updating: n.Updating,
+			confined: n.Confined, excused: n.Excused}
 		s.Absent = slices.DeleteFunc(v.Names(), func(name string) bool { _, has := slot.Seats[name]; return has })
 		offers := map[string]Offer{}
 		for _, k := range keys[label] {
@@ -220,7 +227,7 @@ func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 const (
 	ShowGaps     = "gaps"     // keys that are not everywhere, or not on the node, without those of showAccepted
 	ShowAlone    = "alone"    // keys that only one node holds, or only the given node
-	showStuck    = "stuck"    // keys that cannot be copied to nodes that lack them
+	showStuck    = "stuck"    // keys that cannot be copied, although they need further copies
 	showAccepted = "accepted" // keys that stay where they are on purpose
 	showCerts    = "certificates-differ"
 )

@@ -270,9 +270,17 @@ var explanations = map[*Kind]string{
 		"But Keyferry cannot back up a key that its HSM does not let out. Back up such a key with the HSM's own tools, and " +
 		"[accept that it stays in its HSM](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
 	keysStuck: "Their HSM does not let these keys out, usually because they were not created as extractable. " +
-		"If that HSM fails and has no backup of its own, the keys are lost. Create new keys that can be copied, and switch your programs to the new keys. " +
-		"Or back up the HSM with its own tools, and end the alert by [accepting that the keys stay in that " +
+		"If that HSM fails and has no backup of its own, the keys are lost. There are [three ways out](../guides/existing-ca.md): " +
+		"adopt a clone of the token that the HSM's own tools have made, import the original key file, or roll over to a new key. " +
+		"If none is possible, back up the HSM with its own tools, and end the alert by [accepting that the keys stay in that " +
 		"HSM](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
+	programLocksKeys: "A non-extractable key has appeared on a token after the slot was created. " +
+		"Most programs create such keys if they load the HSM's own module, so the program's next key would stay on one node too. " +
+		"Connect the program through Keyferry's module, and its new keys reach every node. " +
+		"The alert ends when the slot gets a client that may create keys, or when [the alert about these keys](#keys_not_copyable) ends.",
+	keysUnusable: "Each node that has these keys is offline, or its slot is closed or does not work, so programs that need the keys fail. " +
+		"Bring one of these nodes back, or activate or repair its slot. Otherwise, [restore the keys](key-states.md#bringing-a-key-back) on another node. " +
+		"The alert names the keys, also those that you have accepted. [Some cases](key-states.md#keys-that-no-node-can-use) raise no alert.",
 	keysAlone: "Each of these keys has only one copy, even if several nodes see the token with that copy. " +
 		"`keyferry keys list --show alone` [lists these keys](../guides/key-coverage.md#find-the-gaps). Copy the keys to a node with another HSM. " +
 		"If no such node has the slot, create the slot there first. Until then, make sure that a backup has them.",

@@ -26,6 +26,15 @@ func KeyName(k coverage.KeyName) string {
 	return "key " + k.Fingerprint[:min(len(k.Fingerprint), 12)]
 }
 
+// TheKeys names the first of some keys in a sentence, as in "the keys a and b".
+func TheKeys(keys []coverage.KeyName) string {
+	var names []string
+	for _, k := range keys {
+		names = append(names, KeyName(k))
+	}
+	return inflect(len(keys), "the key ", "the keys ") + some(names)
+}
+
 // copyableGap reports whether some node lacks a key that can be copied, and the gap is not accepted.
 func copyableGap(k coverage.KeyCoverage) bool { return k.Lacks() && !k.Stays && k.Accepted == nil }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// This file reports keys that exist on one token only, and keys that cannot be copied.
+// This file reports keys that exist on one token only.
 
 var keysAlone = define(Kind{Code: "keys_on_one_node", severity: Warn, visible: noHiddenGap, causes: aloneCauses,
 	Says: "Keys exist on one node or token only."})
@@ -158,36 +158,4 @@ func (v *Situation) alone() (list []AloneOnNode) {
 
 	slices.SortFunc(list, func(a, b AloneOnNode) int { return slices.Compare(a.Nodes, b.Nodes) })
 	return list
-}
-
-var keysStuck = define(Kind{Code: "keys_not_copyable", severity: Warn, visible: noHiddenGap, Says: "Keys cannot be copied to other nodes."})
-
-// Stuck lists the keys that cannot be copied to the nodes that lack them, unless that is accepted.
-func (v *Situation) Stuck() (list []coverage.KeyCoverage) {
-	for _, k := range v.Coverage {
-		if k.Stuck() {
-			list = append(list, k)
-		}
-	}
-	return list
-}
-
-// StuckProblems reports the keys of Stuck, which need a decision.
-func (v *Situation) StuckProblems() []Problem {
-	keys := v.Stuck()
-	n := len(keys)
-	if n == 0 {
-		return nil
-	}
-
-	p := keysStuck.problem("", "").
-		addRemedy("No package can copy %s to other nodes, and if the HSM fails without a backup, %s lost.",
-			inflect(n, "it", "them"), inflect(n, "it is", "they are")).
-		addRemedy("Accept that %s there, or create a new key that can be copied and use it instead.", inflect(n, "it stays", "they stay"))
-	k := keys[0]
-	if n == 1 {
-		return []Problem{p.withText("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)).
-			withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Decide")}
-	}
-	return []Problem{p.withText("%d keys cannot be copied to other nodes.", n).withLink(KeyFilter{Show: showStuck}.Path(paths.KeysByNode), "Show keys")}
 }

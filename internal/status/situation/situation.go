@@ -215,7 +215,7 @@ func (v *Situation) Seats(name string) (active, total int) {
 
 // Forecasts returns for each node what would happen if it restarted now, this node first.
 func (v *Situation) Forecasts() (list []coverage.Forecast) {
-	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
+	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters, UsableOnlyOn: v.usableOnlyOn()}
 	for _, name := range v.Names() {
 		f := coverage.NewForecast(v.State, name, around)
 		if name == v.Node {

@@ -167,6 +167,9 @@ func (h *history) step() string {
 			s.Packages = model.Set(s.Packages, p.ID, p)
 		},
 		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp}) },
+		"sealed": func() {
+			s.Seals = model.Set(s.Seals, fsm.Destruction{Slot: label, Key: key}.Name(), fsm.SealOrder{Slot: label, Key: fp, Cause: fsm.SealForSlot, Begun: true})
+		},
 		"destruction": func() {
 			d := fsm.Destruction{Slot: label, Key: key, Time: h.now}
 			s.Destroyed = model.Set(s.Destroyed, d.Name(), d)
@@ -206,6 +209,14 @@ func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
 		lines = append(lines, fmt.Sprintln(string(text), k.WhyStays(), k.Unhindered(), k.Complete(), k.Lacks(), k.Stuck(), k.Incomplete(), k.Has(coverage.Unknown)))
 	}
 	return lines
+}
+
+func outageCounts(v *Situation) map[string]int {
+	counts := map[string]int{}
+	for label, o := range v.Outages() {
+		counts[label] = len(o.Keys)
+	}
+	return counts
 }
 
 // plainBackups judges each key separately.
@@ -269,7 +280,7 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 // After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says
 // how many histories are tried.
 func TestSourceIsCurrent(t *testing.T) {
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "15"))
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "20"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -308,7 +319,8 @@ func TestSourceIsCurrent(t *testing.T) {
 				"coverage": {is, shown(t, plain)}, "summary": {v.Summary, coverage.Summarize(plain)}, "earlier coverage": {shown(t, before.Coverage), was},
 				"backups": {backups, plainBackups(h.s)}, "waiting": {v.Waiting, new(keysync.WaitingCache).Of(h.s, h.now)},
 				"copies": {v.Copies(), single.Copies()}, "nodes that lack keys": {v.lackingKeys(), single.lackingKeys()},
-				"alert": {v.missingKeyProblems(), single.missingKeyProblems()},
+				"alert":   {v.missingKeyProblems(), single.missingKeyProblems()},
+				"outages": {outageCounts(v), outageCounts(&single)},
 			} {
 				if !reflect.DeepEqual(pair[0], pair[1]) {
 					t.Fatalf("history %d, after %q: the %s is\n%+v, want\n%+v", round, steps, what, pair[0], pair[1])

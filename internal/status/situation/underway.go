@@ -25,6 +25,7 @@ type work string
 const (
 	nextBackup work = "backup"
 	nextCopy   work = "copy"
+	nextStart  work = "start"
 )
 
 // Passing reports whether nodes are about to resolve the problem automatically. It is then a note, and is sent to no recipient.

@@ -424,7 +424,7 @@ var backupAdvice = map[catalog.Cause]string{
 	catalog.Pending: "A backup follows automatically. If it does not, check that the node is running, and read its log.",
 	catalog.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
 	catalog.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
-	catalog.Stays:   "Keyferry cannot copy such a key. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
+	catalog.Stays:   "Keyferry cannot copy such a key. Its page leads through the ways out, or lets you accept that it stays in its HSM.",
 	catalog.NoWrap: "The HSM, or a proxy in front of it, does not wrap keys in a way that Keyferry can use. Its self-test says why. " +
 		"Allow key wrapping on the HSM, give a small device the wrapping key of its slot, or back it up with its own tools.",
 	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. " +

@@ -16,6 +16,9 @@ type nodeForecast struct {
 	Mark words.Mark
 }
 
+// KeysOf names the keys of a slot that no node can use during the restart.
+func (nodeForecast) KeysOf(s coverage.SlotForecast) string { return situation.TheKeys(s.Unusable) }
+
 // newForecasts returns, for a page of nodes, what a restart of each would need.
 func newForecasts(v *situation.Situation, r listing.Request) listing.List[nodeForecast] {
 	var rows []nodeForecast
@@ -34,6 +37,8 @@ func forecastMark(f coverage.Forecast) words.Mark {
 	switch {
 	case f.Waits != "" || len(f.Stopped()) > 0:
 		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Needs a person"}
+	case f.UnusableKeys() > 0:
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Keys become unusable"}
 	case len(f.Closed()) > 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Slots stay closed"}
 	case f.Doubt != "":

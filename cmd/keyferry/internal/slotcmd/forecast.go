@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -17,8 +18,8 @@ func ForecastCommand(a *base.App) *cobra.Command {
 		Use:   "forecast [NODE]",
 		Short: "Show what would happen if a node restarted now",
 		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must activate
-them, and which applications would stop. Any node can show it for all others, from what they
-last reported.
+them, which keys no node could use meanwhile, and which applications would stop. Any node can show it
+for all others, from what they last reported.
 
 --check reports whether the daemon of this node can be restarted unattended with this version of the program.
 It restarts nothing. After an upgrade, the installation package restarts the daemon only if this check passes.
@@ -47,6 +48,9 @@ Exit status with --check:
 				}
 				for _, s := range f.Slots {
 					row("  slot "+s.Slot, map[bool]string{true: "is activated automatically", false: "stays closed: " + s.Why}[s.Opens])
+					if len(s.Unusable) > 0 {
+						row("", "until then, no node can use "+situation.TheKeys(s.Unusable))
+					}
 				}
 				for _, s := range f.Apps {
 					row("  application "+s.App, map[bool]string{true: "stops: " + s.Why, false: "is restarted"}[s.Stops])

@@ -103,6 +103,23 @@ func find(t *testing.T, v *situation.Situation, kind string) notify.Problem {
 	return found[i]
 }
 
+// A recipient of urgent problems learns of a key that no node can use. Only one that may get labels learns its name.
+func TestUnusableKeyIsUrgent(t *testing.T) {
+	onlyOnNode2 := func(v *situation.Situation) { clear(v.State.Keys["ca"]["node1"].Keys) }
+	f := find(t, after(onlyOnNode2, offline), "keys_unusable")
+	if f.Severity != situation.Bad || f.Wording.Text != "No node can use some keys of slot ca." || !strings.Contains(f.Labeled.Text, canary) {
+		t.Errorf("%+v", f)
+	}
+
+	open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Subject: f.Subject}}
+	if s := observe(after(onlyOnNode2, seat(fsm.Down)), true, open); len(s.Over) > 0 {
+		t.Errorf("it ends while the slot is still closed: %+v", s)
+	}
+	if s := observe(after(onlyOnNode2), true, open); len(s.Over) != 1 {
+		t.Errorf("it does not end: %+v", s)
+	}
+}
+
 // Each problem leaves the status page in the hidden situation, and is over only in the healthy one.
 func TestHiddenIsNotOver(t *testing.T) {
 	for _, c := range []struct {
