@@ -497,8 +497,6 @@ const (
 	RightHMAC = fsm.RightHMAC
 	// RightRename is [fsm.RightRename].
 	RightRename = fsm.RightRename
-	// RightSeal is [fsm.RightSeal].
-	RightSeal = fsm.RightSeal
 	// RightSign is [fsm.RightSign].
 	RightSign = fsm.RightSign
 	// RightSingleCopies is [fsm.RightSingleCopies].

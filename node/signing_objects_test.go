@@ -240,10 +240,10 @@ func TestClientObjects(t *testing.T) {
 		const extractable, encrypt, wrap = 0x162, 0x104, 0x106
 		r := p11client.Generate{Type: "AES", Bits: 192, Usage: p11client.UseEncrypt | p11client.UseWrap, Asked: []p11client.Asked{
 			{Class: p11client.SecretKey, Type: extractable}, {Class: p11client.SecretKey, Type: encrypt, Value: 1}, {Class: p11client.SecretKey, Type: wrap, Value: 1}}}
+		const waits = "it waits for a backup on another machine, which needs the recovery code and a destination there"
 		for right, want := range map[string][2]string{
-			"wrap": {"CKA_ENCRYPT=true, CKA_EXTRACTABLE=false", ""},
-			"non-extractable": {"CKA_EXTRACTABLE=false, CKA_WRAP=true",
-				"it waits for a backup on another machine, which needs the recovery code and a destination there"},
+			"wrap": {"CKA_ENCRYPT=true, CKA_EXTRACTABLE=false", waits},
+			"sign": {"CKA_EXTRACTABLE=false, CKA_WRAP=true", waits},
 		} {
 			p := newPKCS11Program(t, members, fsm.SigningClient{Name: "may-" + right, Rights: []string{"aes", "create", right}})
 			r.Label = right

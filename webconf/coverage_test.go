@@ -44,7 +44,7 @@ func keyPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
 		view := keypages.NewKeyView(waitingFor(v, d), d)
-		view.Unmet = fsm.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true}
+		view.Unmet = fsm.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true, Promised: true}
 		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list

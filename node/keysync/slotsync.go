@@ -107,12 +107,13 @@ func keptExtractable(s *fsm.State, label string, p fsm.SyncPolicy, keys []string
 			return nil, err
 		}
 
-		order, pending := sealing.OrderOf(s, label, fp)
-		if !pending {
+		_, pending := sealing.OrderOf(s, label, fp)
+		if !pending && !s.UnmetOf(label, fp).Promised {
 			return nil, acts.Refuse("the key %q does not wait to become non-extractable", acts.Clipped(name))
 		}
 		if p.Seal && p.Moves(s.LastKnown(label, "", fp)) {
-			return nil, acts.Refuse("the key %q cannot stay extractable while slot %q makes its keys non-extractable: switch that off, too", order.Name, label)
+			return nil, acts.Refuse("the key %q cannot stay extractable while slot %q makes its keys non-extractable: switch that off, too",
+				acts.Clipped(name), label)
 		}
 		prints = append(prints, fp)
 	}

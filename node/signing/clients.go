@@ -31,7 +31,7 @@ type NewClient struct {
 	UsesOfKeys bool `json:"uses_of_keys,omitempty"` // without uses, allow the purposes that the named keys have now
 
 	PKCS11 bool `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a client secret
-	// Rights are "sign" by default, or "decrypt"; with PKCS11 also "derive", "aes", "wrap", "hmac", "create", "create-single", "non-extractable",
+	// Rights are "sign" by default, or "decrypt"; with PKCS11 also "derive", "aes", "wrap", "hmac", "create", "create-single",
 	// "certificates", "rename" and "delete".
 	Rights []string `json:"rights,omitempty"`
 

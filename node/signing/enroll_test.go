@@ -258,7 +258,7 @@ func TestPKCS11Clients(t *testing.T) {
 	t.Run("the cluster and the protocol have the same rights", func(t *testing.T) {
 		want := []p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightWrap,
 			p11client.RightHMAC, p11client.RightCreate,
-			p11client.RightSingleCopies, fsm.RightSeal, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
+			p11client.RightSingleCopies, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
 		if !slices.EqualFunc(fsm.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
 			t.Error(fsm.ClientRights())
 		}

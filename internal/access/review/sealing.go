@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/sealing"
-	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -69,6 +68,7 @@ func (c *comparison) compareSealing(label string) {
 	}
 	c.listUnsavedSeals(label, due)
 	c.listWithdrawnSeals(label, was)
+	c.listWithdrawnPromises(label, was)
 }
 
 func (c *comparison) listSeals(label string, names []string, awaited string) {
@@ -144,12 +144,33 @@ func (c *comparison) listWithdrawnSeals(label string, ended map[string]sealing.O
 	for fp, o := range ended {
 		_, destroyed := c.After.Destruction(label, fp)
 		extractable := func(node string) bool { return c.After.Keys[label][node].List().Get(fp).Extractable }
-		if !destroyed && slices.ContainsFunc(sorted(c.After.Keys[label]), extractable) {
+		protected := c.After.UnmetOf(label, fp).MetWithoutSealing()
+		if !destroyed && !protected && slices.ContainsFunc(sorted(c.After.Keys[label]), extractable) {
 			names[fp] = o.Name
 		}
 	}
 	if len(names) > 0 {
 		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can still take a copy of %s, which will stay extractable.", someKeys(names))
+	}
+}
+
+// listWithdrawnPromises names the keys that the action keeps extractable against their programs' request, apart from those in ended.
+func (c *comparison) listWithdrawnPromises(label string, ended map[string]sealing.Order) {
+	set, _ := c.Command.(*fsm.SetSync)
+	if set == nil || set.Slot != label {
+		return
+	}
+
+	names := map[string]string{}
+	for _, fp := range set.KeepExtractable.Items() {
+		if _, listed := ended[fp]; !listed && fsm.Promised(c.Before.Whole(), label, fp) {
+			h := c.After.LastKnown(label, "", fp)
+			names[fp] = cmp.Or(h.Label, h.ID, fp)
+		}
+	}
+	if len(names) > 0 {
+		c.add(Access, "Anyone who later gets an authentication code of slot "+label,
+			"Can take a copy of %s, created as non-extractable, unless a key domain prevents that.", someKeys(names))
 	}
 }
 
@@ -179,19 +200,6 @@ func (c *comparison) listFutureSeals(label string) {
 	}
 	if act, _ := c.Command.(*fsm.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
 		c.add(Final, "Keys on the token", "The settings of slot %s make them non-extractable if their HSM can do that. "+noWayBack, label)
-	}
-
-	if cow.Same(c.Before.Whole().SigningClients, c.After.SigningClients) {
-		return
-	}
-
-	for _, name := range sorted(c.After.SigningClients) {
-		if !c.After.SigningClients[name].SealsIn(label) || c.Before.SigningClients[name].SealsIn(label) {
-			continue
-		}
-
-		c.promiseSeal(label, "Client "+name, noWayBack,
-			"Keys that it creates with CKA_EXTRACTABLE=false become non-extractable once they are copied, and backed up on another machine.")
 	}
 }
 

@@ -74,13 +74,6 @@ func TestActionsThatGiveOrders(t *testing.T) {
 
 	on := withSync(healthy(2), sealing)
 	checkSays(t, dryRun(t, on, setSync(sealing)), Final, "New keys in slot "+slot, "")
-
-	off := withClient(healthy(2), nil)
-	off.Unmet = map[string]fsm.Unmet{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: firstKey.Fingerprint, Client: "web", Sealable: true}}
-	allowed := withClient(off, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSeal} })
-	checkSays(t, compare(off, allowed), Final, "Client web", "become non-extractable")
-	checkSays(t, compare(off, allowed), Final, "Slot "+slot, "1 key (key-0001) will become non-extractable.")
-	checkSays(t, compare(allowed, allowed), Final, "Client web", "")
 }
 
 func TestRestoringASealedKey(t *testing.T) {
@@ -105,6 +98,16 @@ func TestWithdrawnOrdersAreNamed(t *testing.T) {
 	checkSays(t, dryRun(t, s, setSync(p)), Access, subject, "")
 }
 
+func TestWithdrawnPromisesAreNamed(t *testing.T) {
+	promise := fsm.Unmet{Slot: slot, Key: firstKey.Fingerprint, Client: "web", Attributes: []string{fsm.NotExtractable}, Sealable: true, Promised: true}
+	s := changed(healthy(2), func(s *fsm.State) { s.Unmet = map[string]fsm.Unmet{firstKey.Fingerprint + " " + slot: promise} })
+	p := fsm.SyncPolicy{Mode: fsm.Automatic}
+
+	const subject = "Anyone who later gets an authentication code of slot " + slot
+	checkSays(t, dryRun(t, s, setSync(p, firstKey.Fingerprint)), Access, subject, "1 key (key-0001), created as non-extractable")
+	checkSays(t, dryRun(t, s, setSync(p)), Access, subject, "")
+}
+
 // withNoSeal puts the token of a node in a module that does not enforce CKA_EXTRACTABLE.
 func withNoSeal(s *fsm.State, node string) *fsm.State {
 	return withSlot(s, func(slot *fsm.Slot) {
@@ -126,14 +129,10 @@ func TestNoPromiseForATokenThatCannotSeal(t *testing.T) {
 	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node1")
 
 	mixed := withNoSeal(healthy(3), "node3")
-	off := withClient(mixed, nil)
-	r = compare(off, withClient(off, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSeal} }))
-	checkSays(t, r, Final, "Client web", "applies only where the HSM can do it")
-	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node3")
-
 	all := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
 	some := all
 	some.Nodes = []string{"node1", "node2"}
+	checkSays(t, dryRun(t, mixed, setSync(all)), Final, "Slot "+slot, "applies only where the HSM can do it")
 	checkSays(t, dryRun(t, mixed, setSync(some)), Final, "Slot "+slot, noWayBack)
 	checkSays(t, dryRun(t, withSync(mixed, some), setSync(all)), Keys, "Slot "+slot, "Keys stay extractable on node3")
 }

@@ -133,6 +133,7 @@ func (c *PutApp) apply(s *State, m Meta) error {
 	a.Runs, a.Version = old.Runs, s.Index
 	a.keepTurns(old)
 	s.Apps = with(s.Apps, a.Name, a)
+	s.endDeliveries(old, a, m)
 	return nil
 }
 
@@ -144,7 +145,7 @@ func (c *PutApp) allowed(s *State, m Meta) error {
 	if err := Authorize(s, m.Actor, m.Node, MayManageCodes, ""); err != nil {
 		return refuse("codes-again", c.App.Name, legacyValue{AsError(err).Reason, AsError(err).legacySentence()})
 	}
-	return nil
+	return checkEach(c.App.Slots, s.checkDisclosure)
 }
 
 // handsOut tells whether making or changing an application as a decides anew who gets codes.
@@ -173,6 +174,7 @@ func (c *RemoveApp) apply(s *State, m Meta) error {
 			return refuse("app-starts-after", name, c.Name)
 		}
 	}
+	s.endDeliveries(s.Apps[c.Name], App{}, m)
 	s.Apps = without(s.Apps, c.Name)
 	return nil
 }

@@ -219,7 +219,7 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 			return err
 		}
 	}
-	if err := s.checkDomainAct(c, m); err != nil {
+	if err := check(s.checkDomainAct(c, m), s.checkActDisclosure(c)); err != nil {
 		return err
 	}
 	if c.Revokes != (ActRevocation{}) {

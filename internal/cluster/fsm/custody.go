@@ -311,6 +311,8 @@ func (share Share) checkSealed() error {
 	return checkToken("key id", share.Key)
 }
 
+func (c *PutSplit) allowed(s *State, _ Meta) error { return s.checkDisclosure(c.Slot) }
+
 func (c *PutSplit) apply(s *State, m Meta) error {
 	slot, err := s.slot(c.Slot)
 	if err != nil {

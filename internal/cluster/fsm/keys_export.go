@@ -215,6 +215,8 @@ func CheckExportable(s *State, label, fp string) error {
 		return refuse("export-sealed", name)
 	case s.hasSealedCopy(label, fp):
 		return refuse("export-not-extractable", name)
+	case Promised(s, label, fp):
+		return refuse("export-promised", name)
 	case !slices.Contains([]string{"RSA", "EC", "AES"}, family):
 		return refuse("export-type", name, key.Type)
 	case !key.Identified():

@@ -204,6 +204,7 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 	}
 
 	slot := Slot{Label: label, Created: m.Time, Isolated: s.isIsolated(label)} // the audit log knows slots only by label
+	slot.DeliveryEnded = s.lastDelivery(origins, m)
 	for _, origin := range slices.Backward(origins) {
 		if origin.Label != label {
 			slot.Sync = origin.Sync

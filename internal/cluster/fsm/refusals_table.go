@@ -45,6 +45,8 @@ var refusals = map[string]refusal{
 	"export-destroyed": {Conflict, "the key %q cannot be exported: there is an order to destroy it"},
 	"export-domain":    {Conflict, "the key %q cannot be exported: slot %q has a key domain, whose private keys stay on its tokens"},
 	"export-sealed":    {Conflict, "the key %q cannot be exported: it has been made non-extractable, or there is an order to do that"},
+	"export-promised": {Conflict,
+		"the key %q cannot be exported: its program has created it as non-extractable, which \"keyferry slots sync --keep-extractable\" can overrule"},
 	"export-not-extractable": {Conflict,
 		"the key %q cannot be exported: it is not extractable, so create a new key in the other system instead"},
 	"export-type":       {Conflict, "the key %q cannot be exported: its type is %s, and the format is for RSA, EC and AES keys"},
@@ -405,6 +407,9 @@ var refusals = map[string]refusal{
 	"signing-expired":    {Expired, "the client %q expired on %s: revoke it, and add a new one"},
 	"no-signing-client":  {NotFound, "there is no client %q in this slot: it may have been revoked already"},
 
+	"client-right-unknown": {Invalid, "there is no right %q: leave it out, because each client that creates keys can ask for non-extractable ones"},
+	"freeze-sealed": {Conflict,
+		"the key is to become non-extractable, which CKA_MODIFIABLE=false would prevent: leave it modifiable, or give slot %q a key domain"},
 	"client-right-kind":     {Invalid, "only a PKCS#11 client can have the right %q"},
 	"client-right-create":   {Conflict, "slot %q does not allow new keys for the purposes of this client: leave out the right to create keys"},
 	"client-new-keys":       {Conflict, "slot %q does not allow new keys for the purpose %q: choose another one for the keys that the client creates"},
@@ -463,8 +468,11 @@ var refusals = map[string]refusal{
 	"recovery-not-approved": {Denied, "this key was not approved for this slot and node"},
 
 	// Applications.
-	"no-app":           {NotFound, "there is no application %q"},
-	"apps-full":        {Full, "there are %s applications, which is the maximum: remove one first"},
+	"no-app":    {NotFound, "there is no application %q"},
+	"apps-full": {Full, "there are %s applications, which is the maximum: remove one first"},
+	"code-guards-keys": {Conflict,
+		"with an authentication code of slot %[2]q, one could take %[1]s {key that was|keys that were} created as non-extractable (%[3]s): " +
+			"first give the slot a key domain, or run \"keyferry slots sync\" with --non-extractable or --keep-extractable"},
 	"codes-again":      {Denied, "application %[1]q would get codes again, and only a security officer can decide that"},
 	"app-starts-after": {Conflict, "application %q starts after %q: change its start order first"},
 	"no-app-before":    {NotFound, "application %[2]q cannot start after %[1]q: there is no such application"},

@@ -20,7 +20,7 @@ const keptSeals = 10_000
 // Causes of a SealOrder.
 const (
 	SealForSlot    = "slot"    // the slot's synchronization settings ask for it
-	SealForClient  = "client"  // the client that has created the key has asked for it, and had the right
+	SealForClient  = "client"  // the client that has created the key has asked for it, and nothing else protects the key
 	SealForRestore = "restore" // the key was sealed, or about to be, before it was restored
 )
 
@@ -36,7 +36,7 @@ type SealOrder struct {
 	Tokens int  `json:"tokens"`           // the least number of tokens that must have the key
 	Backup bool `json:"backup,omitempty"` // a backup on another machine must have the key
 
-	Begun bool `json:"begun,omitempty"` // a copy is or was non-extractable, so a change of settings or rights does not withdraw the order
+	Begun bool `json:"begun,omitempty"` // a copy is or was non-extractable, so a change of settings does not withdraw the order
 }
 
 // CannotSeal reports whether the keys on a token stay extractable despite an order. Devices that copy keys under their owner's wrapping
@@ -55,10 +55,15 @@ func SealOrderOf(s *State, label string, key Held) (order SealOrder, ordered boo
 	name := destructionName(label, key.Fingerprint)
 	order = s.Seals[name]
 
+	unmet := s.Unmet[name]
+	exposed := unmet.Promised && unmet.Sealable && s.exposed(label, key)
+
 	switch {
-	case order.Cause == SealForClient || order.Cause == SealForRestore:
-	case key.Extractable && s.SealRequested(label, key.Fingerprint):
-		client := Actor{Kind: ByClient, Name: s.Unmet[name].Client}
+	case order.Cause == SealForRestore:
+	case order.Cause == SealForClient && (exposed || !unmet.Promised): // an order from before ProtocolPromises has no promise
+	case order.Cause == SealForClient && (order.Begun || s.hasSealedCopy(label, key.Fingerprint)):
+	case key.Extractable && (exposed || s.sealRequested(label, key.Fingerprint)):
+		client := Actor{Kind: ByClient, Name: unmet.Client}
 		order = SealOrder{Slot: label, Key: key.Fingerprint, Cause: SealForClient, By: client.String(), Tokens: 2, Begun: order.Begun}
 	case order.Cause == SealForSlot && (bySetting || order.Begun):
 	case key.Extractable && bySetting:
@@ -73,12 +78,12 @@ func SealOrderOf(s *State, label string, key Held) (order SealOrder, ordered boo
 
 // MayHaveSealOrders is a quick test that is false for most slots, and true for each in which SealOrderOf finds an order.
 func MayHaveSealOrders(s *State, label string) bool {
-	if s.Labeled(label).Sync.Seal {
+	if s.Labeled(label).Sync.Seal || s.mayHaveExposedPromises(label) {
 		return true
 	}
 
 	for _, c := range s.SigningClients {
-		if c.SealsIn(label) {
+		if c.sealsIn(label) {
 			return true
 		}
 	}
@@ -99,6 +104,7 @@ func (s *State) trackSeals(before *State, cmd Command, m Meta) {
 	}
 
 	if report, reports := cmd.(*ReportKeys); reports {
+		s.inheritPromises(report, m.Node)
 		s.storeSeals(s, report.Slot, report.Put, m)
 	}
 	if unmet, reports := cmd.(*ReportUnmet); reports {
@@ -119,30 +125,28 @@ func (s *State) trackSeals(before *State, cmd Command, m Meta) {
 			s.storeSealsOfSlot(s, label, m)
 		}
 	}
-}
 
-// trackSealingClients orders the keys of a client that gains the right to have them sealed. The orders outlast the client. Only taking the
-// right from it withdraws those that have not begun.
-func (s *State) trackSealingClients(before *State, m Meta) {
-	for _, name := range sorted(before.SigningClients) {
-		was := before.SigningClients[name]
-		is, stays := s.SigningClients[name]
-		if was.SealsIn(was.Slot) && !is.SealsIn(was.Slot) {
-			s.storeSealsOfSlot(before, was.Slot, m)
-		}
-
-		if stays && was.May(RightSeal) && !is.May(RightSeal) {
-			by := Actor{Kind: ByClient, Name: name}.String()
-			s.dropSeals(func(o SealOrder) bool {
-				return o.Slot == was.Slot && o.Cause == SealForClient && o.By == by && !o.Begun
-			})
-			s.storeSealsOfSlot(s, was.Slot, m) // its settings may ask for them, too
-		}
+	if s.Protocol() < ProtocolPromises {
+		return
 	}
 
-	for _, name := range sorted(s.SigningClients) {
-		if is := s.SigningClients[name]; is.SealsIn(is.Slot) && !before.SigningClients[name].SealsIn(is.Slot) {
-			s.storeSealsOfSlot(s, is.Slot, m)
+	if !cow.Same(before.Slots, s.Slots) || !cow.Same(before.Apps, s.Apps) {
+		s.trackKnownCodes(before, m)
+	}
+	if _, reports := cmd.(*ReportSeat); reports || upgrades { // a report also follows a restore, and the removal of the last older node
+		s.retireSealRight(m)
+	}
+}
+
+// trackKnownCodes updates the orders in the slots whose codes have become known or secret.
+func (s *State) trackKnownCodes(before *State, m Meta) {
+	if len(s.Unmet) == 0 {
+		return
+	}
+
+	for _, label := range sorted(s.Slots) {
+		if !maps.Equal(before.knownCodes(label), s.knownCodes(label)) {
+			s.storeSealsOfSlot(s, label, m)
 		}
 	}
 }
@@ -220,18 +224,13 @@ func (s *State) remembersKey(label, fp string) bool {
 	return absent || lost || removed
 }
 
-func (s *State) dropSeals(drop func(SealOrder) bool) {
-	orders := maps.Clone(s.Seals)
-	maps.DeleteFunc(orders, func(_ string, o SealOrder) bool { return drop(o) })
-	s.Seals = orNil(orders)
-}
-
 // withdrawSeals ends the orders for some keys, and their clients' requests, which would renew them.
 func (s *State) withdrawSeals(label string, prints []string) {
 	changes := map[string]SealOrder{}
 	for _, fp := range prints {
 		changes[destructionName(label, fp)] = SealOrder{}
 		s.neverSeal(label, fp)
+		s.withdrawPromise(label, fp)
 	}
 	s.putSeals(changes)
 }
@@ -263,7 +262,7 @@ func WasSealed(s *State, label, fp string) bool {
 
 // sealedForClient reports whether a client has ordered a key to be sealed.
 func (s *State) sealedForClient(label, fp string) bool {
-	return s.Seals[destructionName(label, fp)].Cause == SealForClient || s.SealRequested(label, fp)
+	return s.Seals[destructionName(label, fp)].Cause == SealForClient || s.sealRequested(label, fp)
 }
 
 // orderSealsAgain orders keys to be sealed once they are restored. One token suffices, because the cluster may have no other any more.

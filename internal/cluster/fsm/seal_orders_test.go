@@ -32,13 +32,13 @@ func clientAsksToSeal(t *testing.T, s *State, rights ...string) *State {
 }
 
 func TestSealOrdersLastUntilTheyAreWithdrawn(t *testing.T) {
-	base := play(t, clientsBase(t), setsSealing(false))
+	base := withOlderNode(play(t, clientsBase(t), setsSealing(false)), "node2", 7) // clients need a right only up to that protocol
 	sealed := extractableKey()
 	sealed.Extractable = false
 
 	bySlot := play(t, base, setsSealing(true), listsInPayments(extractableKey()))
 	asked := clientAsksToSeal(t, base, RightCreate)
-	byClient := clientAsksToSeal(t, base, RightCreate, RightSeal)
+	byClient := clientAsksToSeal(t, base, RightCreate, rightSeal)
 	removed := play(t, byClient, step{"node1", anna, &RevokeSigningClient{Name: "app", Slot: "payments"}})
 
 	for _, c := range []struct {
@@ -52,7 +52,7 @@ func TestSealOrdersLastUntilTheyAreWithdrawn(t *testing.T) {
 		{"it is switched off", play(t, bySlot, setsSealing(false)), "", false},
 		{"it is switched off too late", play(t, bySlot, listsInPayments(sealed), setsSealing(false)), SealForSlot, true},
 		{"a client lacks the right", asked, "", false},
-		{"it gets the right later", play(t, asked, grantsRights(asked, RightSeal)), SealForClient, true},
+		{"it gets the right later", play(t, asked, grantsRights(asked, rightSeal)), SealForClient, true},
 		{"it has the right", byClient, SealForClient, true},
 		{"it loses the right", play(t, byClient, grantsRights(byClient, RightCreate)), "", false},
 		{"it loses the right too late", play(t, byClient, listsInPayments(sealed), grantsRights(byClient, RightCreate)), SealForClient, true},
@@ -72,12 +72,12 @@ func TestSealOrdersLastUntilTheyAreWithdrawn(t *testing.T) {
 	}
 }
 
-// withProtocol6 adds an older node.
-func withProtocol6(s *State, node string) *State {
+// withOlderNode adds a node of an earlier protocol to a state without orders.
+func withOlderNode(s *State, node string, protocol int) *State {
 	older := *s
 	n := testNode(node)
 	n.Status = Connected
-	n.Protocol = 6
+	n.Protocol = protocol
 	older.Nodes = with(s.Nodes, node, n)
 	older.Seals = nil
 	return &older
@@ -85,12 +85,12 @@ func withProtocol6(s *State, node string) *State {
 
 func TestUpgradeOrdersTheKeysThatWait(t *testing.T) {
 	base := play(t, clientsBase(t), setsSealing(false))
-	old := withProtocol6(base, "node2")
+	old := withOlderNode(base, "node2", 6)
 	upgrade := step{"node2", daemon2, &SetNode{Node: testNode("node2")}}
 
 	for cause, s := range map[string]*State{
 		SealForSlot:   play(t, old, setsSealing(true), listsInPayments(extractableKey())),
-		SealForClient: clientAsksToSeal(t, old, RightCreate, RightSeal),
+		SealForClient: clientAsksToSeal(t, old, RightCreate, rightSeal),
 	} {
 		if order, _ := SealOrderOf(s, "payments", extractableKey()); order.Cause != cause || s.Seals != nil {
 			t.Errorf("during the upgrade, the order is %+v, and these are stored: %+v", order, s.Seals)
@@ -103,8 +103,8 @@ func TestUpgradeOrdersTheKeysThatWait(t *testing.T) {
 
 // The last older node applies its own removal, so that stores nothing. The order must still outlast its client.
 func TestOrdersAfterTheLastOlderNodeIsRemoved(t *testing.T) {
-	old := withProtocol6(play(t, clientsBase(t), setsSealing(false)), "node2")
-	s := play(t, clientAsksToSeal(t, old, RightCreate, RightSeal), step{"node1", anna, &RemoveNode{Node: "node2"}})
+	old := withOlderNode(play(t, clientsBase(t), setsSealing(false)), "node2", 6)
+	s := play(t, clientAsksToSeal(t, old, RightCreate, rightSeal), step{"node1", anna, &RemoveNode{Node: "node2"}})
 	if s.Seals != nil {
 		t.Fatalf("the removal has stored %+v", s.Seals)
 	}

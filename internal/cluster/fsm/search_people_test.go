@@ -152,7 +152,6 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 	c := SigningClient{Name: name, Slot: slot, Keys: keys, Uses: uses, Token: CertificateHash([]byte(name)), Until: t.s.Clock().AddDate(1, 0, 0), PerMinute: 1}
 	if name == "tls" && t.s.Protocol() >= 4 { // one of each scenario
 		c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, ClientRights(), c.Token, ""
-		c.Rights = slices.DeleteFunc(c.Rights, func(r string) bool { return r == RightSeal }) // its further policy would hide routes
 		if t.s.Protocol() < 6 {
 			c.Rights = slices.DeleteFunc(c.Rights, func(r string) bool { return r == RightDerive || r == RightWrap })
 		}

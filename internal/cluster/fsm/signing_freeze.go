@@ -67,8 +67,11 @@ func (s *State) CheckFreeze(slot, fingerprint string, now time.Time) error {
 	if s.Seals[destructionName(slot, fingerprint)].Cause == SealForRestore {
 		return Errorf(Conflict, "the key was non-extractable before it was restored, and could not become so again with CKA_MODIFIABLE=false")
 	}
+	if s.sealedForClient(slot, fingerprint) && s.Protocol() >= ProtocolPromises {
+		return refuse("freeze-sealed", slot)
+	}
 	if s.sealedForClient(slot, fingerprint) {
-		return Errorf(Conflict, "a key with CKA_MODIFIABLE=false stays extractable: leave it modifiable, or take the right %q from its client", RightSeal)
+		return Errorf(Conflict, "a key with CKA_MODIFIABLE=false stays extractable: leave it modifiable, or take the right %q from its client", rightSeal)
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, has := inv.List().Lookup(fingerprint); has && now.Sub(h.Since) > FreezeWithin {

@@ -28,7 +28,10 @@ func ordersAll(s *State) {
 	s.Certificates[0].Label = []byte("ca")
 	s.Certificates[0].Evictable = true
 	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
-	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true}}
+	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true, true}}
+	slot := s.Slots["payments"]
+	slot.DeliveryEnded = epoch
+	s.Slots["payments"] = slot
 	act := s.Acts["act-2"]
 	act.Claims = ListOf("name")
 	s.Acts["act-2"] = act

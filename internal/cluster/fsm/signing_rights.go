@@ -11,22 +11,21 @@ import (
 const (
 	RightSign         = "sign"
 	RightDecrypt      = "decrypt"
-	RightDerive       = "derive"          // compute shared secrets with EC keys, by ECDH
-	RightAES          = "aes"             // see AES keys, and encrypt and decrypt with them
-	RightWrap         = "wrap"            // with RightAES: wrap its own session keys, and use wrapped keys
-	RightHMAC         = "hmac"            // see HMAC keys, and compute MACs with them
-	RightCreate       = "create"          // key pairs, and the secret keys that it has the right for
-	RightSingleCopies = "create-single"   // with RightCreate: also where keys are not copied automatically
-	RightSeal         = "non-extractable" // have the keys sealed that it has asked to be non-extractable
-	RightCertificates = "certificates"    // store and remove certificates and public key objects
-	RightRename       = "rename"          // change labels and IDs
-	RightDelete       = "delete"          // destroy keys
+	RightDerive       = "derive"        // compute shared secrets with EC keys, by ECDH
+	RightAES          = "aes"           // see AES keys, and encrypt and decrypt with them
+	RightWrap         = "wrap"          // with RightAES: wrap its own session keys, and use wrapped keys
+	RightHMAC         = "hmac"          // see HMAC keys, and compute MACs with them
+	RightCreate       = "create"        // key pairs, and the secret keys that it has the right for
+	RightSingleCopies = "create-single" // with RightCreate: also where keys are not copied automatically
+	RightCertificates = "certificates"  // store and remove certificates and public key objects
+	RightRename       = "rename"        // change labels and IDs
+	RightDelete       = "delete"        // destroy keys
 )
 
 // ClientRights lists the rights in display order.
 func ClientRights() []string {
 	return []string{RightSign, RightDecrypt, RightDerive, RightAES, RightWrap, RightHMAC,
-		RightCreate, RightSingleCopies, RightSeal, RightCertificates, RightRename, RightDelete}
+		RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
 }
 
 // Granted returns the rights of a client.
@@ -61,7 +60,7 @@ const protocolDataKeys = 6
 // field Rights.
 func protocolOfRights(rights []string) int {
 	switch {
-	case slices.Contains(rights, RightSeal):
+	case slices.Contains(rights, rightSeal):
 		return ProtocolUnmet
 	case slices.ContainsFunc(rights, isDataKeyRight):
 		return protocolDataKeys
@@ -92,7 +91,8 @@ func (c SigningClient) SeesType(h Held) bool {
 
 func checkRights(rights []string) error {
 	for i, right := range rights {
-		if err := checkOneOf("right", right, ClientRights()...); err != nil {
+		err := checkOneOf("right", right, ClientRights()...)
+		if err != nil && right != rightSeal { // stored clients can have that one; see mayGrant
 			return err
 		}
 		if slices.Contains(rights[:i], right) {
@@ -116,6 +116,10 @@ func (s *State) mayGrant(p, before SigningClient) error {
 	if i := slices.IndexFunc(p.Rights, NeedsModule); i >= 0 && !p.PKCS11 {
 		return refuse("client-right-kind", p.Rights[i])
 	}
+	if s.Protocol() >= ProtocolPromises && p.May(rightSeal) && !before.May(rightSeal) {
+		return refuse("client-right-unknown", rightSeal)
+	}
+
 	had := before.May(RightCreate) && before.Slot == p.Slot
 	if p.May(RightCreate) && !had && !s.Slots[p.Slot].AllowsNew(p.Uses) {
 		return refuse("client-right-create", p.Slot)

@@ -8,10 +8,10 @@ import (
 )
 
 // A PKCS#11 client can ask for attributes that its new key does not get, such as CKA_EXTRACTABLE=false. This file records those
-// attributes. Such a request leads to a SealOrder if the client has the right.
+// attributes. See seal_promises.go for what follows from that one.
 
 const (
-	// ProtocolUnmet is the first protocol with State.Unmet and RightSeal.
+	// ProtocolUnmet is the first protocol with State.Unmet.
 	ProtocolUnmet = 6
 
 	// MaxUnmet bounds the attributes of an Unmet.
@@ -31,52 +31,48 @@ type Unmet struct {
 	Key        string   `json:"key"`                // fingerprint
 	Client     string   `json:"client"`             // the client that has created the key
 	Attributes []string `json:"attributes"`         // such as "CKA_EXTRACTABLE=false"
-	Sealable   bool     `json:"sealable,omitempty"` // the key is made non-extractable if that client has the right "non-extractable"
+	Sealable   bool     `json:"sealable,omitempty"` // the key can still be made non-extractable
+
+	// The client has asked for a non-extractable key, so Keyferry lets no person or program take it from a token. That request is met unless
+	// Attributes has it.
+	Promised bool `json:"promised,omitempty" since:"8"`
 }
 
-// UnmetOf returns the requested attributes that a key still lacks, or the zero value. NotExtractable is left out once no copy of the key is
-// extractable.
+// UnmetOf returns the requested attributes that a key still lacks. NotExtractable is left out while a promise holds without sealing, and
+// once no copy of the key is extractable. The result is zero if that leaves nothing to say.
 func (s *State) UnmetOf(slot, fp string) Unmet {
 	u := s.Unmet[destructionName(slot, fp)]
 	if !slices.Contains(u.Attributes, NotExtractable) {
 		return u
 	}
 
-	for _, inv := range s.Keys[slot] {
-		if inv.List().Get(fp).Extractable {
-			return u
-		}
-	}
-
-	if len(u.Attributes) == 1 {
-		return Unmet{}
+	switch {
+	case !s.hasExtractableCopy(slot, fp):
+		u.Sealable = false
+		u.Promised = false
+	case !u.Promised || s.exposed(slot, Held{Fingerprint: fp}):
+		return u
 	}
 
 	u.Attributes = slices.DeleteFunc(slices.Clone(u.Attributes), func(a string) bool { return a == NotExtractable })
-	u.Sealable = false
+	if len(u.Attributes) == 0 && !u.Promised {
+		return Unmet{}
+	}
 	return u
 }
 
-// SealsIn reports whether the client's requests to seal keys in a slot become orders.
-func (c SigningClient) SealsIn(slot string) bool {
-	return c.Slot == slot && !c.InDoubt() && c.May(RightSeal)
+// MetWithoutSealing reports whether a result of UnmetOf is for an extractable key that no person or program can take.
+func (u Unmet) MetWithoutSealing() bool {
+	return u.Promised && !slices.Contains(u.Attributes, NotExtractable)
 }
 
-// SealRequested reports whether the client that has created a key has asked to seal it, and has that right now. An order outlasts both.
-func (s *State) SealRequested(slot, fp string) bool {
-	u := s.Unmet[destructionName(slot, fp)]
-	return u.Sealable && s.SigningClients[u.Client].SealsIn(slot)
-}
-
-// sealingActs returns a function for effects.alsoNow. Giving a client RightSeal needs the approvals for slotSync, because sealing is a
-// part of a slot's synchronization settings.
-func sealingActs(name, slot string, rights []string) func(*State, Meta) []string {
-	return func(s *State, _ Meta) []string {
-		if slices.Contains(rights, RightSeal) && !s.SigningClients[name].SealsIn(slot) {
-			return []string{slotSync}
+func (s *State) hasExtractableCopy(slot, fp string) bool {
+	for _, inv := range s.Keys[slot] {
+		if inv.List().Get(fp).Extractable {
+			return true
 		}
-		return nil
 	}
+	return false
 }
 
 // neverSeal notes that a key cannot be sealed any more.
@@ -121,11 +117,25 @@ func (c *ReportUnmet) apply(s *State, m Meta) error {
 	if act.Actor.Kind != ByClient || !s.heldOnlySince(c.Slot, c.Key, act.Started) { // otherwise any key could be sealed
 		return refuse("no-action", c.Act)
 	}
-	u := Unmet{c.Slot, c.Key, act.Actor.Name, c.Attributes, !c.NoSeal && slices.Contains(c.Attributes, NotExtractable)}
-	if s.Unmet = with(s.Unmet, destructionName(c.Slot, c.Key), u); len(s.Unmet) > keptUnmet {
-		maps.DeleteFunc(s.Unmet, func(_ string, u Unmet) bool { return u.Slot == c.Slot && !s.knowsKey(u.Slot, u.Key) })
+
+	asked := slices.Contains(c.Attributes, NotExtractable)
+	u := Unmet{Slot: c.Slot, Key: c.Key, Client: act.Actor.Name, Attributes: c.Attributes}
+	u.Promised = asked && s.Protocol() >= ProtocolPromises
+	u.Sealable = u.Promised || (asked && !c.NoSeal) // an order knows which tokens cannot seal
+
+	s.Unmet = with(s.Unmet, destructionName(c.Slot, c.Key), u)
+	if len(s.Unmet) > keptUnmet {
+		maps.DeleteFunc(s.Unmet, func(_ string, u Unmet) bool { return u.Slot == c.Slot && !s.needsUnmet(u) })
 	}
 	return nil
+}
+
+// needsUnmet reports whether a record must stay when there are too many. A promise stays while its key could be restored.
+func (s *State) needsUnmet(u Unmet) bool {
+	if u.Promised {
+		return s.remembersKey(u.Slot, u.Key)
+	}
+	return s.knowsKey(u.Slot, u.Key)
 }
 
 // heldOnlySince reports whether some node has a key, and none has had it before a time.

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestUnmet(t *testing.T) {
-	base := clientsBase(t)
+func TestUnmetInProtocol7(t *testing.T) {
+	base := withOlderNode(clientsBase(t), "node2", 7)
 	key := testHeld("new")
 	key.Extractable = true
 	unmet := func(fp string) step {
@@ -26,18 +26,18 @@ func TestUnmet(t *testing.T) {
 	wantReason(t, "an unknown key", s, unmet("other"), "no-action")
 
 	policy := step{"node1", anna, &SetPolicy{Act: slotSync, Needs: 1, Role: Auditor}}
-	wantReason(t, "granting", play(t, s, policy), grant(s, RightSeal), "needs-approval")
-	wantReason(t, "adding", play(t, base, policy), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightSeal)}}, "needs-approval")
-	sealing := play(t, s, grant(s, RightCreate, RightSeal))
-	wantReason(t, "keeping", play(t, sealing, policy), grant(sealing, RightSeal), "")
-	if s.SealRequested("payments", "new") || !sealing.SealRequested("payments", "new") || protocol(grant(s, RightSeal).cmd) != ProtocolUnmet {
+	wantReason(t, "granting", play(t, s, policy), grant(s, rightSeal), "needs-approval")
+	wantReason(t, "adding", play(t, base, policy), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", rightSeal)}}, "needs-approval")
+	sealing := play(t, s, grant(s, RightCreate, rightSeal))
+	wantReason(t, "keeping", play(t, sealing, policy), grant(sealing, rightSeal), "")
+	if s.sealRequested("payments", "new") || !sealing.sealRequested("payments", "new") || protocol(grant(s, rightSeal).cmd) != ProtocolUnmet {
 		t.Error("the right does not decide, or older nodes would get it")
 	}
 
 	wantCode(t, sealing.CheckFreeze("payments", "new", epoch), Conflict)
 	frozen := play(t, s, step{"node1", anna, keysAct("freeze", keyFreeze)},
-		step{"node1", daemon1, &FreezeKey{"freeze", "payments", []string{"node1"}, "new"}}, grant(s, RightSeal))
-	if frozen.SealRequested("payments", "new") {
+		step{"node1", daemon1, &FreezeKey{"freeze", "payments", []string{"node1"}, "new"}}, grant(s, rightSeal))
+	if frozen.sealRequested("payments", "new") {
 		t.Error("an unmodifiable key is to be sealed")
 	}
 

@@ -27,6 +27,8 @@ type Slot struct {
 	Officers map[string]Officer `json:"officers,omitempty" since:"5"` // by node: sealed SO PINs; left out of lists
 
 	WrappingKeys []WrappingKey `json:"wrapping_keys,omitempty" since:"6"` // those that it has had, the latest last
+
+	DeliveryEnded time.Time `json:"delivery_ended,omitzero" since:"8"` // when an application last ceased to get its codes; it may know older ones
 }
 
 // A Seat is the token that one node has in a slot.

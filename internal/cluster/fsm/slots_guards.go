@@ -148,6 +148,13 @@ func (c *AdmitSeat) validate() error {
 	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkLine("token serial", c.Serial, maxSerial))
 }
 
+func (c *AdmitSeat) allowed(s *State, _ Meta) error {
+	if seat := s.Slots[c.Slot].Seats[c.Node]; seat.Waits && seat.Mode != Generated {
+		return s.checkDisclosure(c.Slot)
+	}
+	return nil
+}
+
 func (c *AdmitSeat) apply(s *State, _ Meta) error {
 	slot, seat, err := s.seat(c.Slot, c.Node)
 	if err != nil {

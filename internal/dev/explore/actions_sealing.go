@@ -10,6 +10,9 @@ import (
 var sealingActions = []action{
 	{name: "swap-destination", weight: 1, takes: aSlot | aNumber, hows: []string{"seal", "withdraw"}, ops: "Reload", run: (*world).swapDestination,
 		when: func(w *world, t target) bool {
+			if w.program.promises && w.inDomain(t.slot) { // no order would wait
+				return false
+			}
 			return w.program.reviews && mayAskForSealing(w, t) && w.allRunning() && w.allOpen(t.slot) && !w.hasPolicies() && unthrottled(4)(w, t)
 		}},
 }
@@ -18,7 +21,8 @@ func mayAskForSealing(w *world, t target) bool {
 	return w.serves(t.slot) && w.fewKeys() && w.slots[t.slot].sync == "automatic"
 }
 
-// clientCreateSealed asks for a key that is not extractable, with the right to have it sealed.
+// clientCreateSealed asks for a key that is not extractable. The explorer gets the codes of all slots, so the key is sealed
+// unless a key domain protects it.
 func (w *world) clientCreateSealed(t target) error {
 	if err := w.allowSealing(t); err != nil {
 		return err
@@ -33,13 +37,14 @@ func (w *world) clientCreateSealed(t target) error {
 
 // awaitSealing settles, and requires that a client's key is sealed if nothing is left to wait for.
 func (w *world) awaitSealing(k *key) error {
-	k.sealAsked = true
+	k.sealAsked = !w.program.promises || !w.inDomain(k.slot)
 	defer func() { k.sealAsked = false }() // in earlier releases, the order ends with the client's right
 	return w.settle()
 }
 
+// allowSealing enrolls the client. In earlier releases, it also needs a right.
 func (w *world) allowSealing(t target) error {
-	if err := w.enroll(t); err != nil {
+	if err := w.enroll(t); err != nil || w.program.promises {
 		return err
 	}
 	_, err := w.change(w.first(), "signing.change", "", "signing", "change", t.caller(), "--rights", appRights+",non-extractable")

@@ -46,6 +46,8 @@ type program struct {
 	spares  bool // its key domains have spare codes
 	ensures bool // it has --if-not-exists
 	reviews bool // its risky commands have dry runs
+
+	promises bool // its clients get non-extractable keys without a right
 	presets bool // it proposes the settings of a slot
 	closes  bool // it closes clients
 	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
@@ -71,6 +73,8 @@ func loadProgram(path string) (program, error) {
 	if err := errors.Join(err, other, third); err != nil {
 		return program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
+
+	clients, _ := exec.Command(path, "clients", "create", "--help").Output() // the first releases lack the command
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
 	return program{
 		path:      path,
@@ -94,6 +98,7 @@ func loadProgram(path string) (program, error) {
 		placeholders: knows("keys", "certify", "--placeholder"),
 		givesWay:     knows("repair", "--two-clusters"),
 		findsWay:     knows("keys", "restore", "--escrow"),
+		promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
 	}, nil
 }
 

@@ -101,6 +101,15 @@ func Unable(slot fsm.Slot, p fsm.SyncPolicy) string {
 	return why + ", so keys could still be copied from it. Move the slot to another HSM on " + text.Some(nodes, maxNodes) + ", or remove it there"
 }
 
+// Inability says why a participating token of a slot cannot seal keys. It is empty if all can.
+func Inability(slot fsm.Slot) string {
+	nodes := slot.UnableToSeal()
+	if len(nodes) == 0 {
+		return ""
+	}
+	return inability(slot, nodes[0])
+}
+
 // inability says why the token of a node cannot seal keys.
 func inability(slot fsm.Slot, node string) string {
 	if family := slot.Seats[node].Family; family != "" {

@@ -90,6 +90,13 @@ func Unmet(asked []p11client.Asked, objects []p11client.Object) []string {
 	return namesOf(lacking)
 }
 
+// AsksNonExtractable reports whether the template of a private or secret key has CKA_EXTRACTABLE=false.
+func AsksNonExtractable(asked []p11client.Asked) bool {
+	return slices.ContainsFunc(asked, func(a p11client.Asked) bool {
+		return a.Type == pkcs11.CKA_EXTRACTABLE && a.Value == 0 && a.Class != p11client.PublicKey
+	})
+}
+
 // reportUnmet puts what a new object lacks into "keyferry-client status", unless the cluster lists it.
 func (c *call) reportUnmet(asked []p11client.Asked, o p11client.Object, handle uint64) {
 	lacking := newObject(o, handle).lacks(asked)

@@ -86,7 +86,8 @@ func (o *Objects) change(ctx context.Context, client fsm.SigningClient, id p11cl
 
 		switch {
 		case err == nil:
-			return p11client.Changed{Objects: objects, Index: o.h.State().Index}, nil
+			state := o.h.State()
+			return p11client.Changed{Objects: withUnmet(state, client.Slot, objects), Index: state.Index}, nil
 		case !ran || acts.IsRefusal(err):
 			return p11client.Changed{}, toClientError(err)
 		}

@@ -110,8 +110,8 @@ func notCreated(err error) error {
 }
 
 // keySpec returns the specification of a new key. It takes only the type, the subject and the usages from the request. The key is
-// sensitive and private like all that the node creates, and extractable wherever the device allows that: the slot's policy makes it
-// non-extractable once it is copied.
+// sensitive and private like all that the node creates, and extractable wherever the device allows that, so that it can be copied. See
+// checkProtectable for a program that asks for the opposite.
 func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported,
@@ -247,6 +247,10 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		return plan{}, err
 	}
 
+	if err := c.checkProtectable(like, asked); err != nil {
+		return plan{}, err
+	}
+
 	need, err := c.copiesForNewKey(like)
 	if err != nil {
 		return plan{}, err
@@ -281,7 +285,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 			return nil, c.abandon(ctx, act, fingerprint, n.names, err)
 		}
 		c.o.deps.Changed(c.client.Slot, "a key was created")
-		return withUnmet(c.o.h.State(), c.client.Slot, objectsOf(after.keys[fingerprint].Key, fingerprint)), nil
+		return objectsOf(after.keys[fingerprint].Key, fingerprint), nil
 	}}, nil
 }
 

@@ -1,17 +1,38 @@
 // A new key can lack attributes that its program's template asked for. This file records those in the cluster, and adds them to
-// listings.
+// listings. It refuses a key that is to be non-extractable if the slot has no way to make it so.
 
 package objects
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 )
+
+// checkProtectable refuses to create a key that its program wants non-extractable, if people or programs could always take it.
+func (c *change) checkProtectable(key fsm.Held, asked []p11client.Asked) error {
+	if !key.Extractable || !cryptoki.AsksNonExtractable(asked) || c.state.Protocol() < fsm.ProtocolPromises {
+		return nil
+	}
+
+	inDomain := key.Class == fsm.PrivateKey && c.slot.Domain.ID != ""
+	if inDomain || !fsm.CodeKnown(c.state, c.client.Slot) {
+		return nil
+	}
+
+	if why := sealing.Inability(c.slot); why != "" {
+		return p11client.Errorf(p11client.Invalid, "no key was created, because CKA_EXTRACTABLE=false cannot be honored: people or applications "+
+			"know an authentication code of slot %q, and %s. Use a slot in generated mode whose codes no application has got, "+
+			"or let the program ask for an extractable key", c.client.Slot, why)
+	}
+	return nil
+}
 
 // reportUnmet compares a new key, as the HSM shows it, with what its program has asked for.
 func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p11client.Asked) error {
@@ -27,14 +48,25 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the attributes that it lacks were not recorded: %w", err)
 	}
+
+	// checkProtectable has only foreseen the key's protection, and a code may have become known since.
+	state := c.o.h.State()
+	recorded := state.UnmetOf(c.client.Slot, k.fingerprint)
+	why := sealing.Inability(state.Slots[c.client.Slot])
+	if recorded.Promised && !recorded.MetWithoutSealing() && why != "" {
+		return fmt.Errorf("CKA_EXTRACTABLE=false cannot be honored, because %s", why)
+	}
 	return nil
 }
 
-// withUnmet sets Details.Unmet in the objects of a key, to the attributes that it still lacks.
+// withUnmet returns objects as their program is to see them. Those of a key get the attributes that it still lacks. A key that was created
+// as non-extractable reads so from the start, because no client can extract it.
 func withUnmet(s *fsm.State, slot string, objects []p11client.Object) []p11client.Object {
-	unmet := strings.Join(s.UnmetOf(slot, objects[0].Ref).Attributes, ", ")
-	for i := range objects {
-		objects[i].Details.Unmet = unmet
+	objects = slices.Clone(objects)
+	for i, o := range objects {
+		unmet := s.UnmetOf(slot, o.Ref)
+		objects[i].Details.Unmet = strings.Join(unmet.Attributes, ", ")
+		objects[i].Details.Extractable = o.Details.Extractable && !unmet.Promised
 	}
 	return objects
 }

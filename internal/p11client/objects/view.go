@@ -42,7 +42,8 @@ func (v *clientView) unchangedIn(s *fsm.State, c fsm.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
-		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted)
+		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted) &&
+		cow.Same(s.Apps, was.Apps)
 }
 
 // inventories returns the reports of all nodes on the slot.

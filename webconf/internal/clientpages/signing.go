@@ -103,7 +103,6 @@ var clientRightWords = map[string]string{
 	fsm.RightSign: "sign", fsm.RightDecrypt: "decrypt", fsm.RightCreate: "create keys", fsm.RightSingleCopies: "create single copies",
 	fsm.RightAES: "use AES keys", fsm.RightHMAC: "use HMAC keys", fsm.RightDerive: "derive secrets", fsm.RightWrap: "wrap data keys",
 	fsm.RightCertificates: "manage certificates", fsm.RightRename: "rename keys", fsm.RightDelete: "destroy keys",
-	fsm.RightSeal: "have its keys made non-extractable",
 }
 
 // clientStateWords are for the states that need attention.

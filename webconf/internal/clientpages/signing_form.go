@@ -114,8 +114,6 @@ func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys 
 			r.Note = "ECDH, which is how EC keys decrypt and unlock disks."
 		case right == fsm.RightWrap:
 			r.Note = "Only its own session keys. Includes the use of AES keys."
-		case right == fsm.RightSeal:
-			r.Note = "If the program asks for that, once they are copied and backed up. This is final."
 		case right == fsm.RightSingleCopies:
 			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
 		case right == fsm.RightDelete && s.GuardsDestruction():

@@ -123,6 +123,6 @@ func newKeysValue(flag string) string {
 }
 
 const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also derive, aes, wrap, hmac, " +
-	"create, create-single, non-extractable, certificates, rename, delete"
+	"create, create-single, certificates, rename, delete"
 
 func signingClientRef(args []string) api.SigningClientRef { return api.SigningClientRef{Name: args[0]} }
