@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -157,4 +159,28 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 		t.Errorf("after the snapshot at entry %d: entry %d, protocol %d, applications %v", s.Index, now.Index, now.Protocol(), sorted(now.Apps))
 	}
 	checkChain(t, now)
+}
+
+// The log of protocol 7 has two clients that have asked for a non-extractable key. Only the one with the right has caused an order.
+func TestReleasedClientOrder(t *testing.T) {
+	s := openReleased(t, "../testdata/protocol7/log.tar.gz", ".").State()
+	for client, entitled := range map[string]bool{"sealer": true, "plain": false} {
+		rights := fmt.Sprint(s.SigningClients[client].Rights)
+		if strings.Contains(rights, "non-extractable") != entitled {
+			t.Errorf("the client %s has the rights %s", client, rights)
+		}
+
+		asked := false
+		ordered := false
+		for name, unmet := range s.Unmet {
+			if unmet.Client == client && slices.Contains(unmet.Attributes, "CKA_EXTRACTABLE=false") {
+				asked = true
+				ordered = s.Seals[name].By == "client/"+client
+			}
+		}
+
+		if !asked || ordered != entitled {
+			t.Errorf("the client %s has asked for a non-extractable key: %t; has caused an order: %t", client, asked, ordered)
+		}
+	}
 }

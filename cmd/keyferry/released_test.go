@@ -36,9 +36,11 @@ type release int
 
 // The first releases whose files have a feature.
 const (
+	withBackups    release = 3
 	withClients    release = 4 // API tokens and PKCS#11 clients
 	withDomains    release = 5 // key domains, revocation lists, isolated slots and replicas
 	withSpareCodes release = 6 // spare codes, sealed keys and wrapping keys
+	withExports    release = 7 // exports, import keys, records of uses, sets of policies, a package and an offline machine
 )
 
 func (r release) String() string { return fmt.Sprint("protocol", int(r)) }
@@ -52,9 +54,10 @@ func (r release) unpack(t *testing.T, archive, dir string) {
 	}
 }
 
-func eachRelease(t *testing.T, test func(*testing.T, release)) {
+// eachRelease runs a test for each release, beginning with the first that has its files.
+func eachRelease(t *testing.T, first release, test func(*testing.T, release)) {
 	t.Parallel()
-	for r := release(3); r < fsm.Protocol; r++ {
+	for r := first; r < fsm.Protocol; r++ {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
@@ -73,6 +76,20 @@ type releasedFacts struct {
 	CRL                      []byte
 	Spare                    string // the spare code of the domain
 	WrappingKey              string `json:"wrapping_key"`
+	Recipient                string // the fingerprint of the system that has got a key
+	CardPIN                  string `json:"card_pin"`
+}
+
+func (r release) facts(t *testing.T, file string) (facts releasedFacts) {
+	t.Helper()
+	text, err := os.ReadFile(r.file(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text, &facts); err != nil {
+		t.Fatal(err)
+	}
+	return facts
 }
 
 type releasedKey struct{ Slot, Label, ID, Fingerprint string }
@@ -120,26 +137,19 @@ func newReleased(t *testing.T, r release, dir, name string, change func(*config.
 	reservePorts(t)
 	soft := hsmtest.SoftHSM(t, dir)
 	n := &releasedNode{from: r, module: sync.OnceValue(func() *hsm.Module { return hsmtest.Start(t, soft) })}
-	text, err := os.ReadFile(r.file("facts.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(text, &n.releasedFacts); err != nil {
-		t.Fatal(err)
-	}
+	n.releasedFacts = r.facts(t, "facts.json")
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) { change(c) })
 	return n
 }
 
 // The data directory opens with its stored codes, keys, accounts and audit log, and the node continues in the current protocol.
-func TestReleasedNode(t *testing.T) { eachRelease(t, testReleasedNode) }
+func TestReleasedNode(t *testing.T) { eachRelease(t, withBackups, testReleasedNode) }
 
 func testReleasedNode(t *testing.T, r release) {
 	dir := t.TempDir()
 	r.unpack(t, "node.tar.gz", dir)
 	n := newReleased(t, r, dir, "node1", plainNode)
-	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
-	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
+	n.startInThePast()
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == fsm.Active })
 	n.activate(demoCA)
 	if r >= withDomains {
@@ -160,6 +170,10 @@ func testReleasedNode(t *testing.T, r release) {
 		n.checkStoredTokens()
 		n.checkSpareCode()
 	}
+	if r >= withExports {
+		n.checkImportKey()
+		n.checkCreatorsEnrollments()
+	}
 
 	n.daemon.stop()
 	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(dir, "data", "cluster")})
@@ -177,6 +191,16 @@ func testReleasedNode(t *testing.T, r release) {
 			t.Errorf("the API token acts as %v: %v", actor, err)
 		}
 	}
+	if r >= withExports {
+		n.checkClientOrder(c.State())
+	}
+}
+
+// startInThePast starts the daemon at a time when the stored certificates are valid.
+func (n *releasedNode) startInThePast() {
+	n.t.Helper()
+	n.daemon = startDaemon(n.t, "serve-at", n.Time, n.conf)
+	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 }
 
 // activate tries again, because a login can time out on a busy machine just after the daemon has started.
@@ -191,7 +215,7 @@ func (n *releasedNode) activate(slot string) {
 }
 
 // The backup restores the cluster on a new machine, and all keys that could leave their token.
-func TestReleasedBackup(t *testing.T) { eachRelease(t, testReleasedBackup) }
+func TestReleasedBackup(t *testing.T) { eachRelease(t, withBackups, testReleasedBackup) }
 
 func testReleasedBackup(t *testing.T, r release) {
 	var card *hsmcard.Device
@@ -340,6 +364,12 @@ func (n *releasedNode) checkState() {
 		n.checkWrappingKey()
 		n.checkRemovedSlot()
 		n.checkSealing()
+	}
+
+	if n.from >= withExports {
+		n.checkExported()
+		n.checkRecordOfUse()
+		n.checkCreators()
 	}
 
 	exported, err := os.ReadFile(n.from.file("audit.jsonl"))

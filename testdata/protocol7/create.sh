@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: create.sh TREE
-# Has the released programs write the files that README.md describes, next to this script. TREE is the source of 6278cd6, after
+# Has the released programs write the files that README.md describes, next to this script. TREE is the source of cc8d90b7, after
 # "make build". Needs Go, SoftHSM2, OpenSC, pcscd, vsmartcard-vpcd, OpenSSL, curl and jq, and user namespaces.
 set -euo pipefail
 
@@ -52,6 +52,15 @@ agent() {
 	"$tree/bin/keyferry-client" agent "$@" --socket agent.sock 2>>agent.log &
 	agent=$!
 	await test -S agent.sock
+}
+enroll() {
+	on 1 clients create "$1" --slot programs --pkcs11 "${@:2}" | grep -o 'kfc_\w*' | "$tree/bin/keyferry-client" enroll --dir "$1" --pin-file pin
+	agent --dir "$1"
+}
+person() {
+	on 1 people create "$1" --role "$2" -o json |
+		jq --arg name "$1" --arg new "$password" '{account: $name, password: .temporary_password, new_password: $new}' |
+		curl -sS --fail-with-body --unix-socket node1/keyferry.sock --json @- http://localhost/api/v1/account/password
 }
 stop() {
 	kill "$@"
@@ -160,11 +169,7 @@ on 1 keys crl download demo-ca root --file root.crl
 # An isolated slot with a policy of its own.
 on 1 slots create team
 on 1 keys create team --label hidden --no-certificate
-for name in ida jonas; do
-	on 1 people create $name --role crypto-officer=team -o json |
-		jq --arg name $name --arg new "$password" '{account: $name, password: .temporary_password, new_password: $new}' |
-		curl -sS --fail-with-body --unix-socket node1/keyferry.sock --json @- http://localhost/api/v1/account/password
-done
+for name in ida jonas; do person $name crypto-officer=team; done
 on 1 people create karl --role crypto-officer
 on 1 slots isolation team --on
 on 1 policies set key.destroy --slot team --needs 1
@@ -185,6 +190,53 @@ on 1 slots create sealing --node all
 on 1 slots sync sealing --non-extractable --yes
 on 2 keys create sealing --label sealed --no-certificate
 await copies sealing '.stays and (.holders | length == 3)'
+
+# Two clients ask for a non-extractable key. Only the first has the right to get one.
+on 1 slots create programs --node all
+enroll sealer --rights sign,create,non-extractable
+await ./record generate "$tree/bin/keyferry-pkcs11.so" "$client_pin" ordered
+stop "$agent"
+enroll plain --rights sign,create
+await ./record generate "$tree/bin/keyferry-pkcs11.so" "$client_pin" unmet
+stop "$agent"
+
+# A client whose uses are recorded is opened, signs, and is closed.
+on 1 keys create programs --label release --id 42 --no-certificate --purpose other
+await copies programs '.key.label == "release" and (.holders | length == 3)'
+enroll build --key release --closed --record
+on 1 clients open build --for 30m --reason "Release 2.4"
+await client --sign --mechanism ECDSA-SHA256 --signature-format openssl --id 42 --input-file message --output-file "$out/use.sig"
+stop "$agent"
+on 1 clients close build --reason "The release is done"
+
+# A key is given to another system. That wraps a key for an import key, and nobody imports it yet.
+on 1 slots create exchange
+on 1 keys create exchange --label given --no-certificate
+await copies exchange '.nodes.node1 == "present"'
+openssl genpkey -algorithm rsa -pkeyopt rsa_keygen_bits:3072 | openssl pkey -pubout -out recipient.pem
+on 1 keys open-export exchange given --recipient successor --public-key recipient.pem --for 168h
+on 1 keys export exchange given --hash sha1 --file given.wrapped
+on 1 keys prepare-import exchange --for 720h --file import.pem
+openssl pkey -in issuer.pem -pubout -out "$out/import.pub"
+openssl pkcs8 -topk8 -nocrypt -in issuer.pem -outform DER -out issuer.der
+openssl rand -out aes.bin 32
+openssl pkeyutl -encrypt -pubin -inkey import.pem -in aes.bin -pkeyopt rsa_padding_mode:oaep >"$out/import.wrapped"
+openssl enc -id-aes256-wrap-pad -iv A65959A6 -K "$(od -An -v -tx1 aes.bin | tr -d ' \n')" -in issuer.der >>"$out/import.wrapped"
+
+# A slot and its officers, for a set of policies.
+on 1 slots create paired
+for name in lena mia; do person $name crypto-officer=paired; done
+person nils security-officer
+
+# node3 imports a package and signs a receipt. node1 does not get it yet.
+on 2 slots create files --node all --sync files
+on 2 keys create files --label carried --no-certificate
+await copies files '.nodes.node1 == "missing" and .nodes.node3 == "missing"'
+await on 2 sync create files --file package.keyferry
+on 3 sync import package.keyferry
+package=$(sha256sum package.keyferry | cut -d' ' -f1)
+await on 3 sync export "$package" --receipt --file receipt.jws
+install -m 644 package.keyferry receipt.jws "$out"
 
 # The nodes start again without the demo, and node1 gets a card with its owner's wrapping key.
 stop "$demo"
@@ -215,26 +267,40 @@ on 1 audit export -o "$out/audit.jsonl"
 sleep 5
 stop "${nodes[@]}"
 
+# With the set, a forced recovery would need approvers in a browser. So that begins from a copy without it.
+cp -a node1 unpaired
+nodes=()
+for n in 1 2 3; do
+	serve $n
+	nodes+=("$node")
+done
+await on 1 policies set two-person --slot paired
+sleep 5
+stop "${nodes[@]}"
+
 # Without a majority the state of node1 stays as its log has it.
 serve 1
 compared=$(on 1 cluster compare -o json)
 stop "$node"
 pack log.tar.gz node1/data/cluster log.db committed
+pack member.tar.gz node1 --exclude=log.db --exclude=committed --exclude=backups data tokens
 
 # A node that continues alone writes a snapshot, revokes all API tokens and suspends all clients. Entries follow it.
+rm -r node1
+mv unpaired node1
 serve 1
 await force
 await on 1 apps add later --slot demo-auto
 for slot in demo-ca guarded; do await activate $slot; done
 api_token=$(echo "$password" | on 1 tokens create later --account "$user")
-for name in program replicas; do on 1 clients resume $name; done
+for name in program replicas sealer plain; do on 1 clients resume $name; done
 code=$(on 1 signing new-code program | grep -o 'kfc_\w*')
 sleep 3
 on 1 coverage -o json >coverage.json
 stop "$node"
 time=$(date -u +%FT%TZ)
 pack node.tar.gz node1 data tokens
-pack client.tar.gz . machine replicas
+pack client.tar.gz . machine replicas sealer plain
 for id in 01 02 10; do token 1 --read-object --type cert --id $id | base64 -w0 >cert-$id; done
 
 # The calls begin in the state that was just packed. Those that create a key come last, because its handle is random.
@@ -271,9 +337,10 @@ client --encrypt --mechanism AES-CBC --iv 000102030405060708090a0b0c0d0e0f --id 
 jq -n --slurpfile demo demo.json --arg time "$time" --arg recovery "$recovery" --arg api_token "$api_token" --argjson compared "$compared" \
 	--arg domain "$(on 1 domains show guarded -o json | jq -r .check)" --arg crl "$(base64 -w0 root.crl)" \
 	--arg spare "$spare" --arg wrapping_key "$wrapping_key" \
+	--arg recipient "$(openssl pkey -pubin -in recipient.pem -outform DER | sha256sum | cut -d' ' -f1)" \
 	--slurpfile coverage coverage.json --rawfile root cert-01 --rawfile web cert-02 --rawfile program cert-10 '{
 		time: $time, password: $demo[0].password, code: $demo[0].pin, recovery: $recovery, api_token: $api_token, domain: $domain, crl: $crl,
-		spare: $spare, wrapping_key: $wrapping_key,
+		spare: $spare, wrapping_key: $wrapping_key, recipient: $recipient,
 		log: ($compared.nodes[] | select(.node == "node1") | {index, hash}),
 		keys: [$coverage[0][] | select(.nodes.node1 == "present") | {slot, label: .key.label, id: .key.id, fingerprint: .key.fingerprint}],
 		certificates: {"root": $root, "web-renamed": $web, "program": $program}}' >"$out/facts.json"

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// This test plugs in an emulated SmartCard-HSM for create.sh, which builds it in the source of 6278cd6.
+// This test plugs in an emulated SmartCard-HSM for create.sh, which builds it in the source of cc8d90b7.
 package card
 
 import (

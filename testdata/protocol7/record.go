@@ -1,11 +1,15 @@
 //go:build ignore
 
-// Record prints the lines of calls.jsonl. create.sh builds it in the source of 0fd0f92, so the frames are those of that release.
+// Record prints the lines of calls.jsonl. create.sh builds it in the source of cc8d90b7, so the frames are those of that release.
 //
 //	record module SOCKET AGENT   passes the calls of the PKCS#11 module from SOCKET to the socket of an agent
 //	record read FILE PIN         sends the operations that change nothing to node1, as the client with the enrollment in FILE
 //	record change FILE PIN CODE  sends the other operations
 //	record replica FILE PIN      announces a replica with the credential in FILE, and encrypts
+//
+// It also makes a request that pkcs11-tool cannot make, and prints nothing for it.
+//
+//	record generate MODULE PIN LABEL  creates a key pair with CKA_EXTRACTABLE=false
 package main
 
 import (
@@ -17,6 +21,7 @@ import (
 	"crypto/sha1"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/binary"
 	"encoding/json"
 	"io"
@@ -28,6 +33,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
+	"github.com/miekg/pkcs11"
 )
 
 func main() {
@@ -35,6 +41,11 @@ func main() {
 		module(os.Args[2], os.Args[3])
 		return
 	}
+	if os.Args[1] == "generate" {
+		generate(os.Args[2], os.Args[3], os.Args[4])
+		return
+	}
+
 	c := connect(os.Args[2], os.Args[3])
 	switch os.Args[1] {
 	case "read":
@@ -60,6 +71,21 @@ func save(to, name string, request, reply []byte) {
 		Request []byte `json:"request"`
 		Reply   []byte `json:"reply"`
 	}{to, name, request, reply}))
+}
+
+func generate(library, pin, label string) {
+	p := pkcs11.New(library)
+	must(0, p.Initialize())
+	session := must(p.OpenSession(must(p.GetSlotList(true))[0], pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION))
+	must(0, p.Login(session, pkcs11.CKU_USER, pin))
+
+	attribute := pkcs11.NewAttribute
+	both := []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_LABEL, label), attribute(pkcs11.CKA_ID, label)}
+	p256 := must(asn1.Marshal(asn1.ObjectIdentifier{1, 2, 840, 10045, 3, 1, 7}))
+	public := append(slices.Clone(both), attribute(pkcs11.CKA_EC_PARAMS, p256), attribute(pkcs11.CKA_VERIFY, true))
+	private := append(slices.Clone(both), attribute(pkcs11.CKA_SIGN, true), attribute(pkcs11.CKA_EXTRACTABLE, false))
+	_, _, err := p.GenerateKeyPair(session, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)}, public, private)
+	must(0, err)
 }
 
 // module serves one connection at a time. It leaves out repetitions, and all that follows the creation of a key.
