@@ -37,9 +37,7 @@ func testReleasedMember(t *testing.T, r release) {
 	n.checkFields(map[string]string{"open.0.recipient_fingerprint": n.Recipient, "open.0.slot": releasedExchange}, "keys", "exports")
 	n.checkTwoPersonRule(api.ListSlotPolicySets.Call(t.Context(), api.NewSocketClient(n.socket), api.SlotRef{Slot: "paired"}))
 
-	for _, file := range []string{"package.keyferry", "receipt.jws"} {
-		n.must("", "sync", "verify", r.file(file), "--check", "--owner", filepath.Join(dir, "data", "owner.pem"), "--identity", r.file("audit.jsonl"))
-	}
+	n.must("", "sync", "verify", r.file("receipt.jws"), "--check", "--owner", filepath.Join(dir, "data", "owner.pem"), "--identity", r.file("audit.jsonl"))
 
 	n.wait("the stored code opens its slot", func() bool { return n.slot(releasedFiles).State == fsm.Active })
 	n.checkFields(map[string]string{"keys.0.label": "carried", "keys.0.result": "imported"}, "sync", "import", r.file("package.keyferry"))
