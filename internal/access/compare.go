@@ -39,7 +39,7 @@ func (g Grant) holder() holder {
 // covers reports whether g allows everything that another grant of the same holder does.
 func (g Grant) covers(other Grant) bool {
 	return !g.Waits && g.Terms == other.Terms && g.Together <= other.Together && g.Approvals <= other.Approvals && includes(g.Members, other.Members) &&
-		(other.Record || !g.Record) && !other.openLongerThan(g)
+		(other.Record || !g.Record) && (other.Owner == g.Owner || other.Owner == "") && !other.openLongerThan(g)
 }
 
 // openLongerThan reports whether g is open at some time at which another grant is closed.

@@ -69,6 +69,9 @@ type Grant struct {
 
 	Replicas bool `json:"replicas,omitempty"` // the client is for replicas: everyone who can read its credential and its PIN has its access
 
+	OnNodes bool   `json:"on_nodes,omitempty"` // the client runs on each node of its slot
+	Owner   string `json:"owner,omitempty"`    // with OnNodes: the user who can read its PIN there, besides root
+
 	Record    bool      `json:"record,omitempty"`    // the audit log gets each use by the client
 	Closed    bool      `json:"closed,omitempty"`    // the client has this access only after it is opened
 	OpenUntil time.Time `json:"open_until,omitzero"` // the client is open for a period, and is closed then

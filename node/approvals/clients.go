@@ -40,6 +40,9 @@ func clientNotes(s *fsm.State, g access.Grant) (notes []string) {
 	if g.Replicas {
 		notes = append(notes, "The client is for replicas: everyone who can read its secret gets this access, on any number of machines.")
 	}
+	if g.OnNodes {
+		notes = append(notes, "The client runs on each node of the slot, also on later ones, where "+fsm.PINReaders(g.Owner)+" can read its PIN.")
+	}
 	if s.SigningClients[g.Name].Record && !g.Record {
 		notes = append(notes, "This switches off the record of each use by the client.")
 	}

@@ -161,6 +161,12 @@ func describeClient(g access.Grant) (phrase, []string) {
 		p.how = "With its credential and PIN, can " + rights + " from any machine, without approval, on nodes where the slot is active."
 	}
 
+	if g.OnNodes {
+		p.who = "As client on each node of the slot: %s"
+		p.how = fsm.PINReaders(g.Owner) + " can read its PIN there, and can then " + rights + ", without approval, on nodes where the slot is active."
+		p.how = strings.ToUpper(p.how[:1]) + p.how[1:]
+	}
+
 	switch {
 	case g.Closed:
 		p.how = "Is closed. Once opened, can " + rights + "."

@@ -100,6 +100,8 @@ func (c *comparison) describeEnrollment(client fsm.SigningClient) {
 		c.add(Next, subject, "It may have been closed in the changes that the cluster has lost. To keep it closed, close it before you create the code.")
 	case client.InDoubt():
 		c.add(Final, subject, "It stays closed. Its earlier credential never works again.")
+	case client.OnNodes:
+		c.add(Programs, subject, "Its PIN stops working at once on all nodes. Its programs cannot use keys until they log in with the new one.")
 	case client.Enrolled() && client.Replicas:
 		c.add(Next, subject, "The current credential keeps working after it is replaced, so that no copy fails. If it was exposed, revoke the client instead.")
 	case client.Enrolled():

@@ -21,7 +21,7 @@ func (c *comparison) compareOffline() {
 		if apps := sorted(c.Before.Apps); len(apps) > 0 {
 			c.add(Programs, "Applications", "No alert says when %s cannot use keys because a slot is closed.", text.Some(apps, maxNames))
 		}
-		c.add(Next, "It stays one machine", "No node can join, and no client can be added, until you end this.")
+		c.add(Next, "It stays one machine", "No node can join, and no other machine can be a client, until you end this.")
 		c.add(Next, "Note when it is needed again", "A machine that is off sends no reminder. The overview shows the date.")
 	}
 }

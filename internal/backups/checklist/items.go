@@ -200,7 +200,10 @@ func (f inputs) clients() (tasks []Task, summary string) {
 		c := f.s.SigningClients[name]
 		verb := "open"
 		text := "Open it, or revoke it if it was revoked after the backup."
-		if c.PKCS11 {
+		if c.OnNodes {
+			verb = "new-code"
+			text = "Create a new PIN for it, or revoke it if it was revoked after the backup."
+		} else if c.PKCS11 {
 			verb = "new-code"
 			text = "Create a new enrollment code for it, or revoke it if it was revoked after the backup."
 		} else if !c.OpenUntil.IsZero() && !c.Ended() {

@@ -157,7 +157,7 @@ func (g accessInputs) signerGrants(slot Slot, key *keyFacts) (grants []access.Gr
 				end = c.OpenUntil
 			}
 			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Rights: c.Rights, KeyNames: c.Keys, Uses: c.Uses,
-				Replicas: c.Replicas, Record: c.Record, Terms: c.Token + c.Certificate + c.Code.Hash, Closed: c.Suspended, OpenUntil: end})
+				Replicas: c.Replicas, OnNodes: c.OnNodes, Owner: c.Owner, Record: c.Record, Terms: c.Token + c.Certificate + c.Code.Hash, Closed: c.Suspended, OpenUntil: end})
 		}
 	}
 	return grants

@@ -129,6 +129,7 @@ var kinds = map[string]kind{
 	"signing.renew":       {func() Command { return new(RenewClient) }, 4, MayReport, false},
 	"signing.contacts":    {func() Command { return new(ReportContacts) }, 4, MayReport, true},
 	"signing.copies":      {func() Command { return new(ReportCopies) }, 5, MayReport, true},
+	"signing.agent":       {func() Command { return new(ReportAgent) }, 8, MayReport, true},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},
 	ActUse:                {func() Command { return new(ReportUses) }, 7, MayReport, true},
 	"certificate.keep":    {func() Command { return new(KeepCertificate) }, 4, MayReport, true},
@@ -326,6 +327,7 @@ func Next(s *State, index uint64, e *LogEntry) (*State, error) {
 	next.trackKeys(s, e.Command, m)
 	next.trackGivenUp(s, m)
 	next.trackSeals(s, e.Command, m)
+	next.trackAgents(s)
 	next.endExpiredExports(m)
 	return &next, nil
 }

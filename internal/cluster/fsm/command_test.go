@@ -220,6 +220,7 @@ func TestAuthorization(t *testing.T) {
 		"signing.code":        {newCode("app", "payments"), operators},
 		"signing.enroll":      {enrolls("app").cmd, nodes},
 		"signing.renew":       {renews("app").cmd, nodes},
+		"signing.agent":       {reportsAgent("app").cmd, nodes},
 		"signing.copies":      {reportsCopies(copyOf("pod-1", "pods", 0)).cmd, nodes},
 		ActUse:                {usesOf("", testUse("use-1", "build")).cmd, nodes},
 		"signing.contacts":    {&ReportContacts{[]ClientContact{{Client: "app"}}}, nodes},

@@ -133,7 +133,8 @@ var afterTheft = map[Credential]CredentialRule{
 	SigningCerts: stay("A client's private key never reaches a node, so the thief does not have it."),
 	Enrollments: stay("A client's private key never reaches a node, so the thief does not have it. " +
 		"But if an attacker has controlled the node while it ran, find the clients that enrolled or renewed their certificates there. " +
-		"Enroll these clients again, with new enrollment codes."),
+		"Enroll these clients again, with new enrollment codes. " +
+		"The node's own enrollments for clients on the nodes end. It has their PINs, which work only on the other nodes: give these clients new ones."),
 	EnrollmentCodes: {Ends, "All unused enrollment codes end, because the stolen node may have displayed them, or received them " +
 		"from a client.", protocolCredentials, endEnrollmentCodes},
 	Invitations: {Ends, "All unused invitations end, because the stolen node may have displayed them.", 1, endInvitations},
@@ -213,7 +214,7 @@ var afterRemoval = map[Credential]CredentialRule{
 		"`--stolen` instead, which ends all API tokens."),
 	SigningTokens: stay(ofTheCluster),
 	SigningCerts:  stay(ofTheCluster),
-	Enrollments:   stay(ofTheCluster),
+	Enrollments:   stay(ofTheCluster + " Only the node's own enrollments for clients on the nodes end."),
 	EnrollmentCodes: stay("A client enrolls at the node that created its enrollment code. " +
 		"So if the removed node created a code that is still unused, create a new code for that client on another node."),
 	Invitations: {Ends, "Only the invitation with which the removed node had joined ends, so that the node cannot use it to " +
@@ -308,6 +309,7 @@ func suspendClients(kind Credential) func(*State, incident) {
 			c.Switched = ClientSwitch{}
 			c.Contacts = nil
 			c.Copies = nil
+			c.Agents = nil
 			if in.protocol >= protocolCredentials {
 				c.SuspendedBy = in.event
 				s.record(in.Meta, Entry{Act: actSuspended, Object: "signing-client/" + name, Result: Done, Detail: "because " + in.why})

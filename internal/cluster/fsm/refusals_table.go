@@ -199,7 +199,7 @@ var refusals = map[string]refusal{
 
 	// An offline machine.
 	"offline-has-nodes":   {Conflict, "the cluster has %s nodes, and an offline machine has one: give the root a machine of its own"},
-	"offline-has-clients": {Conflict, "the cluster has clients, which cannot use an offline machine: revoke them first"},
+	"offline-has-clients": {Conflict, "the cluster has clients on other machines, which cannot use an offline machine: revoke them first"},
 	"offline-machine": {Conflict,
 		`this is an offline machine, which has no further nodes and no clients: end that first, in the settings or with "keyferry cluster settings --offline=false"`},
 
@@ -414,6 +414,8 @@ var refusals = map[string]refusal{
 	"client-right-create":   {Conflict, "slot %q does not allow new keys for the purposes of this client: leave out the right to create keys"},
 	"client-new-keys":       {Conflict, "slot %q does not allow new keys for the purpose %q: choose another one for the keys that the client creates"},
 	"client-no-code":        {Invalid, "the client %q is not a PKCS#11 client, so it has no enrollment code"},
+	"client-no-pin-file":    {Invalid, "the client %q does not run on the nodes, so it has no PIN file that a user could own"},
+	"client-nodes-full":     {Full, "there are %s clients on the nodes, which is the maximum: revoke one first"},
 	"client-code":           {Expired, "the enrollment code of the client %q was used, has expired or was replaced: a crypto officer can create a new one"},
 	"client-certificate":    {Invalid, "the certificate of a client cannot end on %s: check the clocks of the machine and the nodes"},
 	"client-renewals":       {Full, "the client %q has renewed its certificate %s times in one day, which is the maximum"},

@@ -117,6 +117,12 @@ func lostGrantOf(g access.Grant) LostGrant {
 	if g.Way == access.Client && !g.Closed && g.OpenUntil.IsZero() {
 		members = append(members, "open without an end")
 	}
+	if g.Owner != "" {
+		members = append(members, "user "+g.Owner)
+	}
+	if g.OnNodes {
+		members = append(members, "on the nodes")
+	}
 	if g.Replicas {
 		members = append(members, "any replica")
 	}

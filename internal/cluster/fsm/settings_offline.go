@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
 
 // An offline machine is a cluster that is switched off between ceremonies (Settings.Offline). It lacks the alerts that protect a cluster
-// in operation, so it has one node and no clients: the setting is refused while it has more, and more are refused while it is set.
+// in operation, so it has one node, and no clients on other machines. The setting is refused while it has more, and more are refused
+// while it is set.
 
 // CheckOffline returns why a cluster cannot be declared an offline machine, or nil.
 func CheckOffline(s *State) error {
@@ -14,7 +16,7 @@ func CheckOffline(s *State) error {
 	switch {
 	case len(s.Nodes) > 1:
 		return refuse("offline-has-nodes", len(s.Nodes))
-	case len(s.SigningClients) > 0:
+	case slices.ContainsFunc(slices.Collect(maps.Values(s.SigningClients)), func(c SigningClient) bool { return !c.OnNodes }):
 		return refuse("offline-has-clients")
 	}
 	return nil

@@ -52,6 +52,11 @@ type SigningClient struct {
 
 	Replicas bool         `json:"replicas,omitempty" since:"5"` // any number of copies of the program share its credential; this never changes
 	Copies   []ClientCopy `json:"copies,omitempty" since:"5"`   // the copies of a client for replicas; where the client is shown with its state, only those in contact
+
+	OnNodes bool                 `json:"on_nodes,omitempty" since:"8"` // it runs on each node of its slot, and Code.Hash is that of its PIN; this never changes
+	SlotID  int                  `json:"slot_id,omitempty" since:"8"`  // of a client on the nodes: the number of its token in the PKCS#11 module
+	Owner   string               `json:"owner,omitempty" since:"8"`    // of a client on the nodes: the user who can read its PIN file, besides root
+	Agents  map[string]NodeAgent `json:"agents,omitempty" since:"8"`   // of a client on the nodes, by node
 }
 
 // expired returns the refusal for a client that has expired.
@@ -110,6 +115,9 @@ func (c *AddSigningClient) describe() (string, string) {
 
 	by := "a token"
 	switch {
+	case c.Client.OnNodes:
+		keys = keys + " for " + strings.Join(c.Client.Uses, ", ")
+		by = "the PKCS#11 module on each node of the slot" + describePINOwner(c.Client.Owner)
 	case c.Client.Replicas:
 		keys = keys + " for " + strings.Join(c.Client.Uses, ", ")
 		by = "the PKCS#11 module on any number of machines that share its credential"
@@ -131,6 +139,10 @@ func (c *AddSigningClient) describe() (string, string) {
 
 func (c *AddSigningClient) validate() error {
 	p := &c.Client
+	if p.OnNodes && (p.Replicas || !p.PKCS11) {
+		return Errorf(Invalid, "a client on the nodes uses the PKCS#11 module, and cannot also be for replicas")
+	}
+
 	if p.PKCS11 {
 		if p.Token != "" || p.Certificate != "" || len(p.Issuer) > 0 {
 			return Errorf(Invalid, "a PKCS#11 client gets its certificate when it enrolls")
@@ -181,7 +193,7 @@ func (c SigningClient) checkTerms() error {
 	if c.NewKeys != "" && !slices.Contains(c.Uses, c.NewKeys) {
 		return About("new_keys", Errorf(Invalid, "the purpose of new keys must be one that the client may use: %s", strings.Join(c.Uses, ", ")))
 	}
-	return check(About("name", checkName("name of the client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
+	return check(About("name", checkName("name of the client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until), checkPINOwner(c.Owner),
 		About("rights", checkRights(c.Rights)), About("per_minute", checkRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
 }
 
@@ -195,7 +207,10 @@ func (c *AddSigningClient) allowed(s *State, m Meta) error {
 
 func (c *AddSigningClient) apply(s *State, m Meta) error {
 	p := c.Client
-	if err := check(s.refuseIfOffline(), s.mayLetSign(p, m.Actor), s.mayGrant(p, SigningClient{})); err != nil {
+	if err := s.refuseIfOffline(); err != nil && !p.OnNodes {
+		return err
+	}
+	if err := check(s.mayLetSign(p, m.Actor), s.mayGrant(p, SigningClient{})); err != nil {
 		return err
 	}
 
@@ -223,11 +238,20 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	p.Machine = Machine{}
 	p.Contacts = nil
 	p.Copies = nil
+	p.SlotID = 0
+	p.Agents = nil
 	p = p.opened(ClientSwitch{}, time.Time{})
 	if c.Closed {
 		p = p.closed(s.switchBy(m, ""))
 	}
-	if p.PKCS11 {
+
+	switch {
+	case p.OnNodes: // its PIN has no end, and so never works as an enrollment code
+		var err error
+		if p.SlotID, err = s.freeSlotID(); err != nil {
+			return err
+		}
+	case p.PKCS11:
 		p.Code.Until = m.Time.Add(CodeLife)
 	}
 

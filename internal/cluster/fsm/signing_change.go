@@ -26,6 +26,7 @@ type ChangeSigningClient struct {
 	Rights    []string  `json:"rights,omitempty" since:"4"`
 	NewKeys   string    `json:"new_keys,omitempty" since:"5"`
 	Record    bool      `json:"record,omitempty" since:"7"`
+	Owner     string    `json:"owner,omitempty" since:"8"`
 }
 
 func (c *ChangeSigningClient) Kind() string { return signingChange }
@@ -41,7 +42,7 @@ func (c *ChangeSigningClient) describe() (string, string) {
 	}
 	return "signing-client/" + c.Name, fmt.Sprintf("signs with %s of slot %s for %s until %s, %d requests per minute, with the same credential",
 		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + describeRights(c.Rights) + describeNewKeys(c.NewKeys) +
-		describeRecord(c.Record)
+		describeRecord(c.Record) + describePINOwner(c.Owner)
 }
 
 // appliedTo returns the client p as it is after the change.
@@ -55,6 +56,7 @@ func (c *ChangeSigningClient) appliedTo(p SigningClient) SigningClient {
 	p.Rights = c.Rights
 	p.NewKeys = c.NewKeys
 	p.Record = c.Record
+	p.Owner = c.Owner
 	return p
 }
 
@@ -122,5 +124,5 @@ func (c SigningClient) covers(other SigningClient) bool {
 	}
 	keys := len(c.Keys) == 0 || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
 	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && within(other.Granted(), c.Granted()) &&
-		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute && (other.Record || !c.Record)
+		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute && (other.Record || !c.Record) && (other.Owner == c.Owner || other.Owner == "")
 }

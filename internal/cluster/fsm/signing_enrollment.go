@@ -98,7 +98,8 @@ func (s *State) mayRegister(p SigningClient, c MachineCertificate, now time.Time
 func (s *State) checkCredentialUnused(hash, client string) error {
 	for _, name := range sorted(s.SigningClients) {
 		c := s.SigningClients[name]
-		if _, has := c.Machine.With(hash); name != client && (has || hash == c.Token || hash == c.Certificate || hash == c.Code.Hash) {
+		_, has := c.Machine.With(hash)
+		if name != client && (has || hash == c.Token || hash == c.Certificate || hash == c.Code.Hash || c.hasAgentWith(hash)) {
 			return refuse("signing-credential", name)
 		}
 	}
@@ -198,18 +199,25 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 
 // IssueClientCode gives a PKCS#11 client a new enrollment code. It needs the same approvals as adding the client. The client's
 // current machine works until the code is used; that of a client in doubt never works again. That ends the doubt, and opens
-// the client if only the event has closed it.
+// the client if only the event has closed it. A client on the nodes gets a new PIN instead, which ends the old one at once.
 type IssueClientCode struct {
 	Name     string `json:"name"`
 	Slot     string `json:"slot"`     // of the client: a role for it is enough
 	Code     string `json:"code"`     // its hash
 	Replaces uint64 `json:"replaces"` // the version that its author saw
+
+	PIN bool `json:"pin,omitempty" since:"8"` // the code is the PIN of a client on the nodes
 }
 
-func (c *IssueClientCode) Kind() string { return "signing.code" }
+const signingCode = "signing.code"
+
+func (c *IssueClientCode) Kind() string { return signingCode }
 func (c *IssueClientCode) rules() rules { return personal(ofSlot(c.Slot), effects{secret: true}) }
 
 func (c *IssueClientCode) describe() (string, string) {
+	if c.PIN {
+		return "signing-client/" + c.Name, "programs on the nodes get a new PIN for keys of slot " + c.Slot
+	}
 	return "signing-client/" + c.Name, "another machine can enroll, and use keys of slot " + c.Slot
 }
 
@@ -225,7 +233,7 @@ func (c *IssueClientCode) versions(s *State) (*uint64, uint64) {
 func (c *IssueClientCode) allowed(s *State, m Meta) error {
 	p, ok := s.SigningClients[c.Name]
 	switch {
-	case !ok || p.Slot != c.Slot:
+	case !ok || p.Slot != c.Slot || p.OnNodes != c.PIN:
 		return refuse("no-signing-client", c.Name)
 	case !p.PKCS11:
 		return refuse("client-no-code", c.Name)
@@ -250,6 +258,11 @@ func (c *IssueClientCode) apply(s *State, m Meta) error {
 	}
 
 	p.Code = EnrollmentCode{Hash: c.Code, Until: m.Time.Add(CodeLife)}
+	if p.OnNodes {
+		p.Code.Until = time.Time{}
+		p.Agents = nil
+	}
+
 	p.Version = s.Index
 	if s.Protocol() >= protocolCredentials {
 		p.Code.By = m.Actor.String()

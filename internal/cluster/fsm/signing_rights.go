@@ -119,6 +119,9 @@ func (s *State) mayGrant(p, before SigningClient) error {
 	if s.Protocol() >= ProtocolPromises && p.May(rightSeal) && !before.May(rightSeal) {
 		return refuse("client-right-unknown", rightSeal)
 	}
+	if p.Owner != "" && !p.OnNodes {
+		return refuse("client-no-pin-file", p.Name)
+	}
 
 	had := before.May(RightCreate) && before.Slot == p.Slot
 	if p.May(RightCreate) && !had && !s.Slots[p.Slot].AllowsNew(p.Uses) {

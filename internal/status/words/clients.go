@@ -18,3 +18,6 @@ func RecordNote(had bool, wanted *bool) string {
 	}
 	return "The audit log gets the SHA-256 of each signature. If the program derives secrets from its signatures, switch the record off."
 }
+
+// NoNodeModule stands in for the path of the PKCS#11 module for nodes, where that is missing.
+const NoNodeModule = "not installed: put keyferry-node-pkcs11.so from the release beside the program keyferry"
