@@ -36,10 +36,11 @@ help:
 
 .PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
-build: ## Start: build bin/keyferry with its HSM worker, and for PKCS#11 clients bin/keyferry-client and bin/keyferry-pkcs11.so
+build: ## Start: build bin/keyferry with its HSM worker and PKCS#11 module, and for other machines bin/keyferry-client and bin/keyferry-pkcs11.so
 	@test -e /usr/include/p11-kit-1/p11-kit/pkcs11.h || .ci/install $(BUILD_PKGS)
 	GO=$(GO) packaging/build-program keyferry $(BIN) "-X main.built=$(VERSION)"
 	CGO_ENABLED=0 GO=$(GO) packaging/build-program keyferry-client bin/keyferry-client "-X main.built=$(VERSION)"
+	pkcs11/build bin/keyferry-node-pkcs11.so -DON_NODE
 	pkcs11/build bin/keyferry-pkcs11.so
 
 deb: deps-build ## Start: build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/export"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/objects"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
 	"github.com/keyferry/keyferry/internal/status/hsmevents"
@@ -82,6 +83,7 @@ type Member struct {
 	Readers    *cardworker.Readers
 	Cards      *cards.Cards
 	Remote     *p11client.Mux
+	OnNodes    *onnodes.Clients
 	Divergence *recovery.Divergence
 	Domains    *domains.Domains
 
@@ -432,6 +434,7 @@ func (m *Member) run() {
 		m.Apps.Restarts,        // of applications
 		m.Signing.Report,       // what was signed for programs
 		m.Signing.WatchPeriods, // for which they are open
+		m.OnNodes.Follow,       // the clients that run on this node
 		m.objects.Follow,       // certificates that clients have changed
 		m.objects.Sweep,        // their session keys that have ended
 

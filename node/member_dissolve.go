@@ -161,7 +161,8 @@ func (n *Node) setAside(name string) error {
 
 	// What is about the machine stays: its modules, and the codes and key domains of its tokens.
 	for _, bucket := range [][]byte{store.Journal, store.Staged, store.Receipts, store.Outbox, store.Jobs, store.Syslog, store.Apps, store.Followed,
-		store.Changes, store.Start, store.Marks, store.Backups, store.BackupFiles, store.Drills, store.Certificates, store.HSMs, store.Notices} {
+		store.Changes, store.Start, store.Marks, store.Backups, store.BackupFiles, store.Drills, store.Certificates, store.HSMs, store.Notices,
+		store.Clients} {
 		if err := n.store.Clear(bucket); err != nil {
 			return err
 		}

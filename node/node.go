@@ -45,6 +45,10 @@ type Config struct {
 	WebURL      string // https URL of its WebConf
 
 	ClientAddress string // host:port under which PKCS#11 clients reach its WebConf; empty: as in WebURL
+	OwnAddress    string // host:port under which programs on this machine reach it; empty: as for other clients
+
+	// StartAgent starts the process that serves the clients on this node. It is nil if something else does, such as systemd.
+	StartAgent func() error
 
 	PasskeyDomain string // of which passkeys are; empty: none
 

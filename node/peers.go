@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/internal/peer/locate"
 	"github.com/keyferry/keyferry/internal/peer/outbound"
@@ -94,6 +95,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+problemsPath, p.serveProblems)
 	mux.HandleFunc("POST "+notifyPath, p.serveNotify)
 	mux.HandleFunc("GET "+outbound.Path+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Outbound.Serve(w, r) })
+	mux.HandleFunc("GET "+onnodes.Path+"{hash}", func(w http.ResponseWriter, r *http.Request) { p.m.OnNodes.Serve(w, r) })
 	mux.HandleFunc("GET "+statePath, p.serveState)
 	mux.HandleFunc("GET "+recovery.KeysPath, func(w http.ResponseWriter, r *http.Request) { p.m.Divergence.ServeKeys(w, r) })
 	mux.HandleFunc("GET "+keysync.PackagePath+"{digest}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServePackage(w, r) })

@@ -3,6 +3,8 @@ package node
 import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/objects"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
+	"github.com/keyferry/keyferry/node/signing"
 )
 
 // serveClients registers the handlers for PKCS#11 clients.
@@ -11,6 +13,12 @@ func (m *Member) serveClients() {
 		Answers: m.Peers.Answers, CatchUp: m.CatchUp, Changed: m.Apps.KeysChanged})
 	m.Signing.Temporary = m.objects.Temporary
 	m.Signing.Release = m.objects.Release
+
+	cfg := m.node.cfg
+	m.OnNodes = onnodes.New(m.host, onnodes.Dependencies{CodesDir: cfg.CodesDir, OwnAddress: cfg.OwnAddress, Sealer: m.node.sealer,
+		StartAgent: cfg.StartAgent, Nodes: signing.NodesFor, Get: m.Peers.Get, Answers: m.Peers.Answers, CatchUp: m.CatchUp})
+	m.Signing.OnNodes = m.OnNodes
+
 	m.Remote = new(p11client.Mux)
 	m.Signing.Handle(m.Remote)
 	m.objects.Handle(m.Remote)

@@ -17,6 +17,13 @@
 #define SECOND 1000 // milliseconds; tests shorten it
 #endif
 
+// The module for nodes has its own agents, so a node can also be an enrolled client. See onnodes.DefaultCodesDir.
+#ifdef ON_NODE
+#define DEFAULT_SOCKET "/run/keyferry/codes/clients.d/agent.sock"
+#else
+#define DEFAULT_SOCKET "/run/keyferry-client/agent.sock"
+#endif
+
 // The agent gives up before the last two limits.
 enum { RESTART_LIMIT = 20 * SECOND, CALL_LIMIT = 30 * SECOND, CHANGE_LIMIT = 330 * SECOND };
 
@@ -101,7 +108,7 @@ static bool root_has_changed(CK_SLOT_ID slot)
 static bool address_of(CK_SLOT_ID slot, struct sockaddr_un *address)
 {
 	// The path outlasts the variable, because nginx clears the environment of its workers.
-	static char known[sizeof address->sun_path] = "/run/keyferry-client/agent.sock";
+	static char known[sizeof address->sun_path] = DEFAULT_SOCKET;
 	const char *path = secure_getenv("KEYFERRY_CLIENT_SOCKET");
 	if (path && strlen(path) >= sizeof known)
 		return false;

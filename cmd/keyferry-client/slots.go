@@ -27,12 +27,7 @@ func (n *slotID) Set(text string) error {
 	return nil
 }
 
-func (n slotID) path(plain string) string {
-	if n == 0 {
-		return plain
-	}
-	return fmt.Sprintf("%s.%d", plain, n)
-}
+func (n slotID) path(plain string) string { return agent.SlotPath(plain, int(n)) }
 
 // dir returns the slot's directory, given the value of --dir.
 func (n slotID) dir(c *cobra.Command, flag string) string {

@@ -78,12 +78,24 @@ func (n Node) verify(cs tls.ConnectionState) error {
 
 // NewCertificate creates a key and a self-signed certificate for a client. Nodes know it by its hash, so it needs no issuer.
 func NewCertificate(now time.Time) (*tls.Certificate, error) {
+	start := now.Add(-clockTolerance)
+	return selfSigned(start, start.Add(CertificateLife))
+}
+
+// NewNodeCertificate is NewCertificate for the agent of a node. It has no end (RFC 5280, 4.1.2.5), because it lasts while the node
+// takes part in the client's slot.
+func NewNodeCertificate(now time.Time) (*tls.Certificate, error) {
+	return selfSigned(now.Add(-clockTolerance), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC))
+}
+
+const clockTolerance = 24 * time.Hour
+
+func selfSigned(start, end time.Time) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	start := now.Add(-24 * time.Hour) // clocks differ
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Keyferry client"}, NotBefore: start, NotAfter: start.Add(CertificateLife),
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Keyferry client"}, NotBefore: start, NotAfter: end,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

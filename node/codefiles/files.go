@@ -312,7 +312,7 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 
 	apps, err := list(fd)
 	for _, app := range apps {
-		if app == ownerMark {
+		if app == ownerMark || app == ClientsDir {
 			continue
 		}
 

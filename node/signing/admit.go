@@ -190,7 +190,7 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 	if err := s.checkActive(k, now); err != nil {
 		return k, err
 	}
-	if cert, _ := k.Machine.With(hash); !now.Before(cert.Until) {
+	if cert, _ := k.Machine.With(hash); !k.OnNodes && !now.Before(cert.Until) {
 		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new enrollment code",
 			k.Name, formatMinute(cert.Until), formatMinute(now), s.h.Name())
 	}
@@ -219,7 +219,7 @@ func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clien
 }
 
 func (k *clientEntry) hasPIN(p p11client.Proof) bool {
-	return subtle.ConstantTimeCompare([]byte(p.Hash()), []byte(k.Machine.PIN)) == 1
+	return subtle.ConstantTimeCompare([]byte(p.Hash()), []byte(k.pin)) == 1
 }
 
 func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None) (p11client.None, error) {

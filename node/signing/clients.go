@@ -40,6 +40,11 @@ type NewClient struct {
 	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; by default the strictest of its uses that the slot allows
 
 	Replicas bool `json:"replicas,omitempty"` // a PKCS#11 client whose credential is a file that any number of copies share; implies pkcs11, and cannot be changed later
+
+	// OnNodes makes it a PKCS#11 client on each node of its slot, which gets a PIN instead of an enrollment code. It has other defaults: all
+	// purposes that the slot allows, 1825 days, and the rights of a program that creates its own keys. This cannot be changed later.
+	OnNodes bool   `json:"on_nodes,omitempty"`
+	Owner   string `json:"owner,omitempty"` // with on_nodes: the user who can read the PIN file, besides root
 }
 
 // DefaultPerMinute is the default rate limit of an HTTPS client.
@@ -56,10 +61,15 @@ type Added struct {
 	Token string `json:"access_token,omitempty"` // its client secret, unless it has a certificate; shown only once
 
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
+	PIN            string `json:"pin,omitempty"`             // of a client on the nodes; shown only once
 }
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added, error) {
+	if n.OnNodes {
+		n = withNodeDefaults(n, s.h.State().Slots[n.Slot])
+	}
+
 	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
 	n.Keys = s.wholeFingerprints(n.Slot, n.Keys)
 	if err == nil {
@@ -69,9 +79,9 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 		return Added{}, err
 	}
 
-	n.PKCS11 = n.PKCS11 || n.Replicas
+	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
 	c := fsm.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
-		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record}
+		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
 			return Added{}, err
@@ -86,6 +96,9 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 	switch {
 	case n.PKCS11 && len(n.Certificate) > 0:
 		err = fsm.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
+	case n.OnNodes:
+		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
+		added.PIN, c.Code.Hash, err = s.newPIN()
 	case n.PKCS11:
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.EnrollmentCode, c.Code.Hash, err = s.newCode()
@@ -104,6 +117,10 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 		c.Suspended = true
 		c.SuspendedBy = fsm.OnPurpose
 	}
+	if c.OnNodes && err == nil {
+		s.OnNodes.Await(ctx, c.Name)
+	}
+
 	added.SigningClient = redact(c)
 	if c.PKCS11 { // the cluster decides when the code expires
 		added.SigningClient = s.current(added.SigningClient, err)
@@ -217,6 +234,8 @@ type ClientChange struct {
 	Record *bool `json:"record,omitzero"` // whether the audit log gets each use of a key; switching that off needs the approvals for a new client
 
 	NewKeys *string `json:"new_keys,omitzero"` // the purpose of the keys that it creates; if empty, the strictest of its uses that the slot allows
+
+	Owner *string `json:"owner,omitzero"` // of a client on the nodes: the user who can read the PIN file, besides root
 }
 
 // Change changes what a program may sign. Its secret or certificate stays.
@@ -229,6 +248,7 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 	c := &fsm.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	c.Record = *cmp.Or(change.Record, &old.Record)
+	c.Owner = *cmp.Or(change.Owner, &old.Owner)
 	if change.Keys != nil {
 		c.Keys = s.wholeFingerprints(c.Slot, *change.Keys)
 	}
@@ -281,6 +301,8 @@ func attributeError(err error) error {
 			return fsm.About("rights", err)
 		case "client-new-keys":
 			return fsm.About("new_keys", err)
+		case "client-no-pin-file":
+			return fsm.About("owner", err)
 		case "signing-extended":
 			return fsm.About("days", err)
 		}
@@ -295,6 +317,7 @@ const maxDays = 5 * 365
 // redact removes the fields that only the node needs.
 func redact(c fsm.SigningClient) fsm.SigningClient {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
+	c.Agents = redactAgents(c.Agents)
 	return c
 }
 

@@ -38,25 +38,39 @@ func (s *Signing) newCode() (text, hash string, err error) {
 	return code.Text(), tokenHash(string(code.Secret[:])), nil
 }
 
-// NewCode gives a PKCS#11 client a new enrollment code. If that needs approval, the error says so, and the code works once approved.
+// NewCode gives a PKCS#11 client a new enrollment code, or a client on the nodes a new PIN. If that needs approval, the error says so, and
+// the code works once approved.
 func (s *Signing) NewCode(ctx context.Context, actor fsm.Actor, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return Added{}, err
 	}
-	text, hash, err := s.newCode()
+
+	var added Added
+	issue := &fsm.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
+	if c.OnNodes {
+		added.PIN, issue.Code, err = s.newPIN()
+	} else {
+		added.EnrollmentCode, issue.Code, err = s.newCode()
+	}
 	if err != nil {
 		return Added{}, err
 	}
-	_, err = s.h.Cluster.Apply(ctx, &fsm.IssueClientCode{Name: name, Slot: c.Slot, Code: hash, Replaces: c.Version}, actor)
-	return Added{SigningClient: s.current(c, err), EnrollmentCode: text}, err
+
+	err = s.h.Apply(ctx, issue, actor)
+	if c.OnNodes && err == nil {
+		s.OnNodes.Await(ctx, name)
+	}
+
+	added.SigningClient = s.current(c, err)
+	return added, err
 }
 
 // withCode finds the client with an enrollment code, which may have expired.
 func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 	hash := []byte(tokenHash(string(secret)))
 	for _, k := range s.registry.of(s.h.State(), now).byName {
-		if subtle.ConstantTimeCompare(hash, []byte(k.Code.Hash)) == 1 {
+		if !k.OnNodes && subtle.ConstantTimeCompare(hash, []byte(k.Code.Hash)) == 1 {
 			return k
 		}
 	}
@@ -192,6 +206,9 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 	client, err := s.Identify(c)
 	if err != nil {
 		return p11client.Welcome{}, err
+	}
+	if client.OnNodes {
+		return p11client.Welcome{}, s.refusal(client.Name, invalid("the client %s runs on the nodes, whose certificates are not renewed", client.Name))
 	}
 	if client.Replicas {
 		return p11client.Welcome{}, s.refusal(client.Name,

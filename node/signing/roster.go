@@ -32,6 +32,7 @@ type index struct {
 type clientEntry struct {
 	fsm.SigningClient
 	*clientState
+	pin string // the hash of the proof that goes with the certificate by which the entry was found
 }
 
 // A clientState holds this node's limiters and contacts for a client. It is reset when the client gets another machine.
@@ -67,7 +68,7 @@ func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
 
 	next := &index{from: s.SigningClients, at: s.Index, byName: map[string]*clientEntry{}, https: map[string]*clientEntry{}, pkcs11: map[string]*clientEntry{}}
 	for name, c := range s.SigningClients {
-		k := &clientEntry{c, old.stateFor(c, now)}
+		k := &clientEntry{c, old.stateFor(c, now), c.Machine.PIN}
 		next.byName[name] = k
 		if !c.PKCS11 {
 			next.https[c.Token+c.Certificate] = k // a client has only one of the two
@@ -75,6 +76,11 @@ func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
 		for _, hash := range []string{c.Machine.Certificate.Hash, c.Machine.Previous.Hash} {
 			if hash != "" {
 				next.pkcs11[hash] = k
+			}
+		}
+		for _, own := range c.Agents {
+			if own.Certificate != "" {
+				next.pkcs11[own.Certificate] = &clientEntry{c, k.clientState, own.PIN}
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-// Package signing signs and decrypts for programs on other machines. It authenticates them, checks their rights, finds a node with
+// Package signing signs and decrypts for programs. It authenticates them, checks their rights, finds a node with
 // the key, and counts the operations.
 package signing
 
@@ -21,6 +21,8 @@ type Signing struct {
 	Temporary func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
 	// Release is Temporary for a key that is about to be wrapped, which must never become permanent. Set it with Temporary.
 	Release func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
+	// OnNodes must be set before a client on the nodes is added.
+	OnNodes OnNodes
 
 	h     *acts.Host
 	slots Slots

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // A ClientState says whether a client can work. It does not say whether its slot is active.
@@ -17,7 +16,7 @@ type ClientState string
 const (
 	ClientExpired   ClientState = "expired"
 	ClientSuspended ClientState = "suspended" // closed: on purpose, or by a restore, a forced recovery or the theft of a node
-	ClientValid     ClientState = "valid"     // an HTTPS client that may send requests
+	ClientValid     ClientState = "valid"     // an HTTPS client or a client on the nodes that may send requests
 )
 
 // The states of PKCS#11 clients.
@@ -66,18 +65,19 @@ func StandingOf(s *fsm.State, c fsm.SigningClient, now time.Time) Standing {
 		v.Nodes = append(v.Nodes, n)
 	}
 
+	mustEnroll := c.PKCS11 && !c.OnNodes && !now.Before(c.Machine.Certificate.Until)
 	switch {
 	case !now.Before(c.Until):
 		v.State = ClientExpired
-	case c.InDoubt() || (c.Suspended && (!c.PKCS11 || now.Before(c.Machine.Certificate.Until))): // otherwise it has to enroll first
+	case c.InDoubt() || (c.Suspended && !mustEnroll):
 		v.State = ClientSuspended
-	case !c.PKCS11:
+	case !c.PKCS11 || c.OnNodes:
 		v.State = ClientValid
-	case c.Code.Works(now) && !now.Before(c.Machine.Certificate.Until):
+	case mustEnroll && c.Code.Works(now):
 		v.State = AwaitsEnrollment
 	case !c.Enrolled():
 		v.State = CodeExpired
-	case !now.Before(c.Machine.Certificate.Until):
+	case mustEnroll:
 		v.State = CertificateExpired
 	case reached == 0:
 		v.State = NoContact
@@ -128,9 +128,10 @@ func (s *Signing) Standings() []Standing {
 	return all
 }
 
-// AllWarnings returns the Warnings and the RightWarnings of a client.
+// AllWarnings returns the Warnings, the RightWarnings and the NodeWarnings of a client.
 func (s *Signing) AllWarnings(c fsm.SigningClient) []string {
-	return append(s.Warnings(c), RightWarnings(s.h.State(), c)...)
+	state := s.h.State()
+	return slices.Concat(s.Warnings(c), RightWarnings(state, c), NodeWarnings(state, c))
 }
 
 // RightWarnings returns a sentence for each right of a client that a policy or its slot keeps it from using.
@@ -141,7 +142,7 @@ func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 	case !slot.AllowsNew(c.Uses):
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
 	case c.May(fsm.RightSingleCopies):
-	case slot.Sync.Mode != fsm.Automatic || coverage.CountTokens(slot, coverage.TakesPart(slot)) < 2:
+	case !copiesAutomatically(slot):
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}

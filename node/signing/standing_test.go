@@ -60,7 +60,7 @@ func TestNodesOfAClient(t *testing.T) {
 		"c": {},
 	}}
 	var got []string
-	for _, n := range nodesFor(s, "ca") {
+	for _, n := range NodesFor(s, "ca") {
 		got = append(append(got, n.Address), n.Keys...)
 	}
 	if got := strings.Join(got, " "); got != "[2001:db8::1]:443 new old b.example:8443 b" {

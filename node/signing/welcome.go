@@ -28,7 +28,7 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 // welcome tells an agent its rights, the nodes that it can connect to, and what this node's token can do or why it cannot be used.
 func (s *Signing) welcome(ctx context.Context, c fsm.SigningClient) p11client.Welcome {
 	state := s.h.State()
-	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: nodesFor(state, c.Slot),
+	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: NodesFor(state, c.Slot),
 		Index: state.Index, Current: inContact(s.h.Cluster.Status()), Node: s.h.Name()}
 	if err := s.checkOpen(&clientEntry{SigningClient: c}, s.h.Now()); err != nil {
 		w.Closed = err.Error()
@@ -75,8 +75,8 @@ func inContact(s cluster.Status) bool {
 	return s.Quorum && (s.Leader == s.Node || time.Since(s.LastContact) < 5*time.Second)
 }
 
-// nodesFor lists the members that a client can connect to, by name.
-func nodesFor(s *fsm.State, slot string) (nodes []p11client.Node) {
+// NodesFor lists the members that a client can connect to, by name.
+func NodesFor(s *fsm.State, slot string) (nodes []p11client.Node) {
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := s.Nodes[name]
 		_, seated := s.Slots[slot].Seats[name]

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
@@ -22,7 +23,10 @@ const (
 	// DefaultDataDir is the data directory of the packaged service.
 	DefaultDataDir = "/var/lib/keyferry"
 
-	defaultCodes    = "/run/keyferry/codes" // /run is in memory on every system with systemd
+	// ExternalAgent is the environment variable by which the daemon's starter says that it also starts "keyferry agent".
+	ExternalAgent = "KEYFERRY_EXTERNAL_AGENT"
+
+	defaultCodes    = onnodes.DefaultCodesDir
 	defaultRestarts = "/etc/keyferry/restart.d"
 	defaultPeerPort = "7443"
 	httpsPort       = "443"
@@ -98,6 +102,12 @@ func (m machine) host() string {
 	}
 
 	return name
+}
+
+// ownAddress returns where programs on this machine reach a listener, without depending on DNS or on the network.
+func ownAddress(listen string) string {
+	host, port := splitAddress(listen)
+	return net.JoinHostPort(cmp.Or(host, "localhost"), port)
 }
 
 // fillDefaults sets what the file leaves out. A member keeps its name and hosts, even if its machine was renamed.

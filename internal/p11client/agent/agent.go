@@ -189,6 +189,9 @@ func (a *agent) reloadLocked() {
 		if same && e.Replicas {
 			a.service.useNewCredential(e)
 		}
+		if same && e.OnNode {
+			a.service.useNewDescription(e)
+		}
 		if err != nil || same {
 			return // the enrollment in memory still works
 		}
@@ -210,10 +213,11 @@ func (a *agent) start(e enrollment) *service {
 	if e.Secret != nil {
 		status = fmt.Sprintf(`Client %s of the cluster %s. For problems, run "keyferry-client status".`, e.Client, e.Cluster)
 		a.Log.Info("the agent is serving", "socket", a.Socket, "client", e.Client, "cluster", e.Cluster, "token", e.Slot)
-		if e.Replicas {
+		switch {
+		case e.Replicas:
 			s.started.Add(1)
 			s.calls.Go(func() { s.announceLoop(s.acceptCtx, s.started.Done) }) // counts as a call, because its last announcement needs the nodes
-		} else {
+		case !e.OnNode:
 			a.background.Go(func() { s.renewLoop(s.acceptCtx) })
 		}
 	} else {

@@ -80,7 +80,7 @@ func (c *client) handleWelcome(w p11client.Welcome) {
 		return
 	}
 
-	if c.state.Replicas { // the agent of a replica stores nothing
+	if c.state.Replicas || c.state.OnNode { // such an agent only reads its file
 		return
 	}
 

@@ -56,7 +56,7 @@ func parseCredential(path string, content []byte, err error) (enrollment, error)
 		return e, fmt.Errorf(`the credential %s cannot be read (%w): name the file that "keyferry-client credential create" has written`, path, err)
 	case json.Unmarshal(secrets.Decode(content), &e) != nil || !e.complete(): // the error could quote a secret
 		return e, fmt.Errorf(`%s is not a whole credential: use the file as "keyferry-client credential create" has written it, not encoded in Base64`, path)
-	case !e.Replicas:
+	case !e.Replicas && !e.OnNode:
 		return e, fmt.Errorf("%s is the enrollment of one machine, which cannot be shared: have a crypto officer add a client for replicas", path)
 	}
 

@@ -26,6 +26,8 @@ type Check struct {
 	PIN    []byte `json:"pin,omitempty"`
 	Sign   string `json:"sign,omitempty"`    // the label or fingerprint of a key for a test signature; needs the PIN
 	SlotID int    `json:"slot_id,omitempty"` // for the commands in the report
+
+	OnlyFailures bool `json:"only_failures,omitempty"` // ask no node, and report only Report.Failures
 }
 
 // A Report is the state of a client.
@@ -210,6 +212,8 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 	if !a.Allowed.has(who) {
 		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group "+
 			"in /etc/default/keyferry-client, and restart the agent.", who.user)
+	} else if check.OnlyFailures {
+		r.Failures = s.slot.FailuresFor(ctx)
 	} else if s.secret != nil {
 		r.Serves = a.Allowed.callers()
 		s.diagnose(ctx, &r, check)

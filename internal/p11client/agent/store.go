@@ -37,6 +37,7 @@ type enrollment struct {
 	Index     uint64            `json:"index"`
 	Addresses map[string]string `json:"addresses,omitempty"` // at which nodes were reached during the enrollment
 	Replicas  bool              `json:"replicas,omitempty"`  // it is a CredentialFile
+	OnNode    bool              `json:"on_node,omitempty"`   // it is written by the daemon of this machine: see NodeCredential
 
 	Secret      []byte      `json:"secret"` // also identifies the enrollment
 	Certificate *credential `json:"certificate"`

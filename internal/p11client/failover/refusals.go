@@ -5,6 +5,7 @@ package failover
 
 import (
 	"context"
+	"os"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func (s *Slot) Refused(ctx context.Context, function, reason string) {
 }
 
 // FailuresFor returns Failures and the refusals that the user of ctx may see, the oldest first. Refusals reveal what a program
-// looks for, so only its user and root see them.
+// looks for, so only its user, root and the agent's own user see them.
 func (s *Slot) FailuresFor(ctx context.Context) []Failure {
 	all := s.Failures()
 	user := userOf(ctx)
@@ -56,7 +57,7 @@ func (s *Slot) FailuresFor(ctx context.Context) []Failure {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.refusals {
-		if user == 0 || user == f.User {
+		if user == 0 || user == f.User || int(user) == os.Geteuid() {
 			all = append(all, f)
 		}
 	}
