@@ -22,6 +22,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -77,6 +79,12 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 	state.SigningClients = map[string]fsm.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
+	onNodes := fsm.SigningClient{Name: "dogtag", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, OnNodes: true, Owner: text,
+		Agents: map[string]fsm.NodeAgent{"node1": {Ready: true}}}
+	local := clientpages.NewClientView(v, onNodes, keys)
+	local.Unserved = []string{text}
+	local.Setup = onnodes.Setup{Module: text, Token: text, PINFile: text, Socket: text}
+	local.Failures = []failover.Failure{{Time: v.Now, Operation: "destroy", Message: text}}
 	return []base.Page{
 		clientpages.ClientPageOf(used),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, closed, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, inPeriod, keys)),
@@ -84,8 +92,12 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 		clientpages.ClientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
 		clientpages.ProgramsPageOf(&connected, listing.Request{}, "", keys),
 		clientpages.ProgramsPageOf(&connected, listing.Request{}, text, keys),
-		clientpages.ConnectPageOf(""),
-		clientpages.ConnectPageOf(text),
+		clientpages.ConnectPageOf(nil, base.NewForm("client", nil)),
+		clientpages.ConnectPageOf([]string{text, "other"}, failed("client", text)),
+		clientpages.ClientPageOf(local),
+		clientpages.ClientPINPage(signing.Added{SigningClient: onNodes, PIN: text}, local.Setup, []string{text}, nil),
+		clientpages.ClientPINPage(signing.Added{SigningClient: onNodes, PIN: text}, onnodes.Setup{}, nil, waitsFor(text)),
+		clientpages.ClientFormOf(s, &onNodes, []string{text}, keys, clientpages.ClientValues(onNodes)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, c, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, old, keys)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, module, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, waiting, keys)),
 		clientpages.ClientFormOf(s, nil, []string{text, "other"}, keys, failed("client", text)),

@@ -2,6 +2,8 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
@@ -21,11 +23,14 @@ var GetSigningClient = declare[GetSigningClientResponse](Spec{
 type GetSigningClientResponse struct {
 	signing.Standing
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
+
+	Setup    *onnodes.Setup     `json:"setup,omitempty"`    // What a program on this node needs, for a client on the nodes.
+	Failures []failover.Failure `json:"failures,omitempty"` // The latest failed requests of its programs on this node.
 }
 
 // AddSigningClient lets a program request signatures with keys of a slot. Without a certificate, the program
-// gets a client secret, and a PKCS#11 client gets an enrollment code. Both are shown only in this response. If a policy
-// applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
+// gets a client secret, a PKCS#11 client gets an enrollment code, and a client on the nodes a PIN. These are shown only in this response.
+// If a policy applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a client",
 	Method: post, Path: "/signing-clients", May: fsm.MayManageKeys,
@@ -37,12 +42,15 @@ type AddSigningClientResponse struct {
 	signing.Added
 	Pending
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
+
+	Setup *onnodes.Setup `json:"setup,omitempty"` // What a program on this node needs, for a client on the nodes.
 }
 
 // CreateEnrollmentCode gives a PKCS#11 client a new enrollment code, which is shown only in this response. The machine
 // that enrolls with it replaces the client's current one. After a restore or a forced recovery, the code ends the old machine's
 // access, and opens a client that was open without an end before. Any other closed client stays closed.
 // For a client for replicas, the code creates or replaces the credential that they share.
+// A client on the nodes gets a new PIN instead, which ends the old one at once.
 // It needs the same approvals as adding a client. An API token cannot do this.
 var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Name: "CreateEnrollmentCode", Summary: "Create a new enrollment code for a PKCS#11 client",

@@ -32,7 +32,13 @@ func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientRe
 	if err != nil {
 		return r, err
 	}
-	return api.GetSigningClientResponse{Standing: signing.StandingOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}, nil
+
+	r = api.GetSigningClientResponse{Standing: signing.StandingOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}
+	if client.OnNodes {
+		r.Setup = new(c.m.OnNodes.Setup(client))
+		r.Failures = c.m.OnNodes.Failures(c.ctx, client)
+	}
+	return r, nil
 }
 
 func addSigningClient(c *call, q signing.NewClient) (api.AddSigningClientResponse, error) {
@@ -45,12 +51,15 @@ func createEnrollmentCode(c *call, q api.SigningClientRef) (api.AddSigningClient
 
 func (c *call) credential(added signing.Added, err error) (api.AddSigningClientResponse, error) {
 	r := api.AddSigningClientResponse{Added: added}
-	if r.Token != "" || r.EnrollmentCode != "" { // it is shown now or never
+	if r.Token != "" || r.EnrollmentCode != "" || r.PIN != "" { // it is shown now or never
 		r.Pending, err = pending(err)
 		r.Waits = words.Sentence(r.Waits)
 	}
 	if err == nil {
 		r.Warnings = c.m.Signing.AllWarnings(r.SigningClient)
+	}
+	if err == nil && r.OnNodes {
+		r.Setup = new(c.m.OnNodes.Setup(r.SigningClient))
 	}
 	return r, err
 }

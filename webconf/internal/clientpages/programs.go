@@ -127,12 +127,13 @@ type place struct {
 }
 
 type connectView struct {
-	Places []place
-	Slot   string // may be empty
+	Slots  []string // in which the user can connect a program on the nodes
+	Places []place  // the other ways
 }
 
-// ConnectPageOf returns the page on which people choose how a program uses the keys.
-func ConnectPageOf(slot string) base.Page {
+// ConnectPageOf returns the page that connects a program on the nodes, and leads to the other ways.
+func ConnectPageOf(slots []string, f *base.Form) base.Page {
+	slot := f.Value("slot")
 	form := func(path string, q url.Values) string {
 		if slot != "" {
 			q.Set("slot", slot)
@@ -142,14 +143,12 @@ func ConnectPageOf(slot string) base.Page {
 
 	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
 	keys := string(fsm.MayManageKeys)
-	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Data: connectView{Slot: slot, Places: []place{
-		{"cluster", "On another machine", "A PKCS#11 client, such as EJBCA or nginx. It loads Keyferry’s module, gets only the keys and rights that you " +
-			"choose, and keeps working when a node fails.", client(ByModule), keys},
+	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Guide: onNodesGuide, Form: f, Data: connectView{slots, []place{
+		{"cluster", "On another machine", "A PKCS#11 client that loads the same module there, after the machine has enrolled.", client(ByModule), keys},
 		{"coverage", "In Kubernetes or CI", "A PKCS#11 client with any number of replicas, which share one secret.", client(ByReplicas), keys},
 		{"sync", "Anywhere, as a script", "An HTTPS client. It sends digests to the API, and needs no module.", client(ByHTTPS), keys},
-		{"hsm", "On a node of this cluster", "An application. It loads the HSM’s own module, and can use all keys of its slots. " +
-			"Keyferry can give it the authentication codes, and restart it when keys change.", form("/new-application", url.Values{}), string(fsm.MayManageApps)},
+		{"hsm", "On a node, with the HSM’s own module", "The exception, for a program that needs a function which Keyferry’s module lacks. " +
+			"It gets the authentication code, with which it may be able to take keys. Most programs then create keys that cannot be copied or backed up.",
+			form("/new-application", url.Values{}), string(fsm.MayManageApps)},
 	}}}
 }
-
-func connectPage(c *base.Call) error { return c.Show(ConnectPageOf(c.QueryParam("slot"))) }

@@ -56,6 +56,8 @@ func signingRoutes() []base.Route {
 // Functions returns what this package adds to the functions of templates.
 func Functions() template.FuncMap {
 	return template.FuncMap{
+		"noNodeModule":  func() string { return words.NoNodeModule },
+		"pinReaders":    fsm.PINReaders,
 		"restartReason": words.RestartReason,
 		"runMark":       RunMark,
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/signing"
@@ -22,7 +24,7 @@ type clientKeys interface {
 	Warnings(fsm.SigningClient) []string
 }
 
-// A clientView is a signing client as pages show it. A signing client is a program on another machine that uses the keys of one slot, over
+// A clientView is a signing client as pages show it. A signing client is a program that uses the keys of one slot, over
 // HTTPS or with Keyferry's PKCS#11 module. A client for "replicas" is one whose credential many copies of the program share.
 type clientView struct {
 	signing.Standing
@@ -38,6 +40,10 @@ type clientView struct {
 	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
 	Usage     *UsageView
+
+	Unserved []string           // why programs on some nodes cannot use a client on the nodes
+	Setup    onnodes.Setup      // what its programs on this node need
+	Failures []failover.Failure // their latest failed requests
 
 	Offline    []string            // nodes
 	Closed     situation.SomeNodes // the nodes that are online, and on which its slot is not active
@@ -55,6 +61,7 @@ func NewClientView(look *situation.Situation, c fsm.SigningClient, keys clientKe
 	v := clientView{Standing: signing.StandingOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
 		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
 		Command: signing.CredentialCommand(c, now)}
+	v.Unserved = signing.NodeWarnings(s, c)
 	v.openingRequested = fsm.OpeningRequested(s, c.Name, now)
 	v.Offline = slices.DeleteFunc(look.Names(), online)
 	v.SlotActive = slices.ContainsFunc(tokens, situation.Token.Active)
@@ -131,6 +138,8 @@ func (v clientView) Mark() words.Mark {
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "No contact"}
 	case clientStateWords[v.State] != "":
 		return warn(clientStateWords[v.State])
+	case len(v.Unserved) > 0:
+		return warn("Not on all its nodes")
 	case len(v.Warnings) > 0 && v.PKCS11: // it may also get more keys than intended
 		return warn("Check its keys")
 	case len(v.Warnings) > 0:
@@ -139,6 +148,8 @@ func (v clientView) Mark() words.Mark {
 		return warn("Some actions blocked")
 	case len(v.Closed) > 0 && v.PKCS11: // an HTTPS client is not affected, because nodes pass its requests on
 		return warn("Slot closed on " + v.Closed.String())
+	case v.OnNodes:
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Connected"}
 	case v.PKCS11:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}
 	}
@@ -232,6 +243,9 @@ func ClientPageOf(v clientView) base.Page {
 	if v.Replicas {
 		p.Guide = replicasGuide
 	}
+	if v.OnNodes {
+		p.Guide = onNodesGuide
+	}
 	return p
 }
 
@@ -243,6 +257,10 @@ func signingClientPage(c *base.Call) error {
 	v := NewClientView(c.Glance(), client, c.Member.Signing)
 	v.URL = signURL(c)
 	v.Usage = usageOf(c, client)
+	if client.OnNodes {
+		v.Setup = c.Member.OnNodes.Setup(client)
+		v.Failures = c.Member.OnNodes.Failures(c.Request().Context(), client)
+	}
 	return c.Show(ClientPageOf(v))
 }
 

@@ -19,7 +19,7 @@ const usualPeriod = 30 * time.Minute
 
 // CanOpen reports whether opening the client would let its program work.
 func (v clientView) CanOpen() bool {
-	return v.Suspended && !v.Expired && !v.Ended() && (!v.InDoubt() || !v.PKCS11 || v.Enrolled())
+	return v.Suspended && !v.Expired && !v.Ended() && (!v.InDoubt() || !v.PKCS11 || v.OnNodes || v.Enrolled())
 }
 
 // CanClose reports whether the client is open, and has not expired.

@@ -63,19 +63,27 @@ func showNewCode(c *base.Call, f *base.Form) error {
 		return err
 	}
 
+	title := "New enrollment code for "
+	button := "Create code"
 	use := "The machine that enrolls with the code gets the keys and rights of this client, and a new PIN."
 	guide := "clients#enroll-again"
 	if client.Replicas {
 		use = "The code gives the replicas a new credential, with the keys and rights of this client."
 		guide = replicasGuide + "#replace-the-credential"
 	}
+	if client.OnNodes {
+		title = "New PIN for "
+		button = "Create PIN"
+		use = "The new PIN replaces the old one at once, also in the PIN file of each node."
+		guide = onNodesGuide + "#replace-the-pin"
+	}
 
 	path := paths.SigningClient(client.Name)
-	return c.Show(base.Dialog{Title: "New enrollment code for " + client.Name, Nav: base.ProgramsPath,
+	return c.Show(base.Dialog{Title: title + client.Name, Nav: base.ProgramsPath,
 		Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Guide:  guide,
 		Text:   []string{use},
-		Action: path + "/code", Button: "Create code", Once: true}.Page(f))
+		Action: path + "/code", Button: button, Once: true}.Page(f))
 }
 
 func createClientCode(c *base.Call) error {
@@ -83,6 +91,9 @@ func createClientCode(c *base.Call) error {
 	made, err := c.Member.Signing.NewCode(c.Request().Context(), c.Actor, c.Param("name"))
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "", err, showNewCode)
+	}
+	if made.OnNodes {
+		return showPIN(c, made, err)
 	}
 	return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
 }

@@ -3,7 +3,6 @@ package clientpages
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +37,7 @@ type rightChoice struct {
 
 // The kinds of clients in the form.
 const (
+	OnNodes    = "nodes"
 	ByModule   = "pkcs11"
 	ByReplicas = "replicas"
 	ByHTTPS    = "https"
@@ -158,7 +158,7 @@ func clientKeyWords(k signing.Key) string {
 }
 
 func showClientForm(c *base.Call, client *fsm.SigningClient, f *base.Form) error {
-	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(fsm.MayManageKeys, label) })
+	slots := managedSlots(c)
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])
 	}
@@ -173,7 +173,7 @@ func newClientPage(c *base.Call) error {
 // ClientValues returns the form of a signing client, filled in.
 func ClientValues(c fsm.SigningClient) *base.Form {
 	f := base.NewForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": base.VersionText(c.Version),
-		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes"})
+		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes", "owner": c.Owner})
 	if len(c.Keys) == 0 {
 		f.Values.Set("which", AllKeys)
 	}
@@ -253,6 +253,10 @@ func readPositive(f *base.Form, field string) int {
 
 func addSigningClient(c *base.Call) error {
 	f := c.ReadForm("client")
+	if f.Text("kind") == OnNodes {
+		return addOnNodes(c, f)
+	}
+
 	n := readClient(f)
 	n.Name = f.Text("name")
 	n.Closed = f.Text("closed") != ""
@@ -318,7 +322,7 @@ func changeSigningClient(c *base.Call) error {
 
 	err = c.Member.Signing.Change(c.Request().Context(), c.Actor, client.Name,
 		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
-			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Record: readRecord(f), Version: version})
+			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Record: readRecord(f), Owner: new(f.Text("owner")), Version: version})
 	switch {
 	case f.Outdated(err):
 		if client, err = c.Member.Signing.Client(client.Name); err != nil {

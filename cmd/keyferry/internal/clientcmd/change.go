@@ -16,7 +16,7 @@ func signingChange(a *base.App) *cobra.Command {
 	var q api.ChangeSigningClientRequest
 	var keys []string
 	var all, record bool
-	var newKeys string
+	var newKeys, owner string
 	c := &cobra.Command{
 		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
 		Short: "Change the slot, keys, rights or limits of a client",
@@ -31,6 +31,9 @@ should keep. A change that allows more needs the same approvals as creating a cl
 			}
 			if c.Flags().Changed("record") {
 				q.Record = &record
+			}
+			if c.Flags().Changed("owner") {
+				q.Owner = &owner
 			}
 			if c.Flags().Changed("new-keys") {
 				q.NewKeys = new(newKeysValue(newKeys))
@@ -61,9 +64,10 @@ should keep. A change that allows more needs the same approvals as creating a cl
 	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
 	f.BoolVar(&record, "record", false, recordUsage+"; --record=false switches this off")
 	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
+	f.StringVar(&owner, "owner", "", ownerUsage)
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
-	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record")
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record", "owner")
 	return base.AddCheckFlag(c, "a node has not confirmed that it applies --record")
 }
 
@@ -77,6 +81,9 @@ func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {
 		row("New keys", cmp.Or(now.NewKeys, strictest))
 	}
 	row("Valid until", now.Until.Local().Format(time.DateTime))
+	if now.OnNodes {
+		row("PIN file for", fsm.PINReaders(now.Owner))
+	}
 	row("Per minute", now.PerMinute)
 	row("Record", recordWords(now.SigningClient))
 	for _, w := range now.Warnings {

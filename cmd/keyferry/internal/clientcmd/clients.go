@@ -18,9 +18,9 @@ func ClientsCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "clients",
 		Aliases: []string{"signing"},
-		Short:   "List the programs on other machines that use keys; create, open, close and remove them",
-		Long: `A client is a program on another machine that uses the keys of one slot, over HTTPS or with
-Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
+		Short:   "List the programs that use keys through Keyferry; create, open, close and remove them",
+		Long: `A client is a program that uses the keys of one slot, with Keyferry's PKCS#11 module or over HTTPS.
+It runs on the nodes or on another machine, and needs no authentication code.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
 			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "",
@@ -35,6 +35,8 @@ Keyferry's PKCS#11 module. It needs no HSM and no authentication code.`,
 				}
 
 				switch {
+				case c.OnNodes:
+					by = "on-nodes"
 				case c.Replicas:
 					by = "replicas"
 				case c.PKCS11:

@@ -14,12 +14,17 @@ func signingAdd(a *base.App) *cobra.Command {
 	var n signing.NewClient
 	var file string
 	c := &cobra.Command{
-		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--certificate FILE | --pkcs11 | --replicas] [--rights RIGHTS]",
+		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--on-nodes | --pkcs11 | --replicas | --certificate FILE] [--rights RIGHTS]",
 		Aliases: []string{"add"},
-		Short:   "Let a program use keys of a slot; prints its client secret or enrollment code once",
-		Long: `Let a program use keys of a slot. With --pkcs11, you get an enrollment code for the program's
-machine. Otherwise the program uses the HTTPS API, with the certificate in --certificate or else
-with a client secret. An enrollment code or a client secret is printed only once.
+		Short:   "Let a program use keys of a slot; prints its PIN, enrollment code or client secret once",
+		Long: `Let a program use keys of a slot. Its PIN, enrollment code or client secret is printed only once.
+
+With --on-nodes, the program runs on the nodes of the slot, also on later ones, and loads Keyferry's
+PKCS#11 module. By default it may use all keys of the slot for five years, create and rename keys,
+and store certificates. Each key that it creates is copied and backed up.
+
+With --pkcs11, the program runs on another machine, for which you get an enrollment code. With
+neither, it uses the HTTPS API, with the certificate in --certificate or else with a client secret.
 
 With --replicas, the enrollment code creates a credential file that any number of copies of the
 program share, as in Kubernetes or CI. Everyone who has both that file and the PIN can use the keys.
@@ -32,8 +37,8 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 			if !c.Flags().Changed("per-minute") {
 				n.PerMinute = 0 // the default depends on the kind
 			}
-			if n.UsesOfKeys {
-				n.Uses = nil // instead of the default of --purpose
+			if n.UsesOfKeys || !c.Flags().Changed("purpose") {
+				n.Uses = nil // the node decides
 			}
 
 			if file != "" {
@@ -53,11 +58,13 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
-	f.StringSliceVar(&n.Uses, "purpose", []string{fsm.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.StringSliceVar(&n.Uses, "purpose", []string{fsm.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other; with --on-nodes, all by default")
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
-		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 or --replicas the default is %d", signing.DefaultPKCS11PerMinute))
+		fmt.Sprintf("`requests` per minute that each node accepts; with the PKCS#11 module the default is %d", signing.DefaultPKCS11PerMinute))
+	f.BoolVar(&n.OnNodes, "on-nodes", false, "the program uses the PKCS#11 module on each node of the slot")
+	f.StringVar(&n.Owner, "owner", "", "with --on-nodes, "+ownerUsage)
 	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
 	f.BoolVar(&n.Replicas, "replicas", false, "like --pkcs11, for any number of copies that share one credential")
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
@@ -67,6 +74,8 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
 	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
+	c.MarkFlagsMutuallyExclusive("on-nodes", "certificate")
+	c.MarkFlagsMutuallyExclusive("on-nodes", "replicas")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return base.AddIfNotExistsFlag(c)
 }

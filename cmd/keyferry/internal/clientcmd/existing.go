@@ -25,7 +25,7 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 	}
 
 	has := list[i]
-	pkcs11 := n.PKCS11 || n.Replicas
+	pkcs11 := n.PKCS11 || n.Replicas || n.OnNodes
 	perMinute := signing.DefaultPerMinute
 	if pkcs11 {
 		perMinute = signing.DefaultPKCS11PerMinute
@@ -37,11 +37,19 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 	base.Compare(e, "--pkcs11", has.PKCS11, pkcs11)
 	base.Compare(e, "--replicas", has.Replicas, n.Replicas)
 	base.Compare(e, "--record", has.Record, n.Record)
-	base.CompareSets(e, "--rights", has.Granted(), impliedRights(n.Rights))
+	base.Compare(e, "--on-nodes", has.OnNodes, n.OnNodes)
+	base.Compare(e, "--owner", has.Owner, n.Owner)
 	base.Compare(e, "--per-minute", has.PerMinute, cmp.Or(n.PerMinute, perMinute))
 	base.Compare(e, "--new-keys", cmp.Or(has.NewKeys, strictest), cmp.Or(n.NewKeys, strictest))
-	if !n.UsesOfKeys {
+
+	// The defaults of a client on the nodes follow from its slot as it was then, so only what the command names is compared.
+	if len(n.Rights) > 0 || !n.OnNodes {
+		base.CompareSets(e, "--rights", has.Granted(), impliedRights(n.Rights))
+	}
+	if len(n.Uses) > 0 {
 		base.CompareSets(e, "--purpose", has.Uses, n.Uses)
+	} else if !n.UsesOfKeys && !n.OnNodes {
+		base.CompareSets(e, "--purpose", has.Uses, []string{fsm.UseOther})
 	}
 	if has.Certificate == "" { // a certificate may have shortened the validity
 		base.CompareDays(e, c, has.Created, has.Until)

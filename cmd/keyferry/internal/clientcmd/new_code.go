@@ -3,6 +3,8 @@ package clientcmd
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +26,11 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 		if made.Token != "" {
 			row("Client secret", made.Token)
 		}
+		if made.PIN != "" {
+			row("Rights", strings.Join(made.Granted(), ","))
+			row("PIN", made.PIN)
+			setupRows(made.SigningClient, made.Setup, row)
+		}
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
@@ -36,7 +43,16 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 	if err == nil && made.Waits != "" { // still pending, so the command must not succeed
 		return errors.New(made.Waits)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+
+	for _, node := range slices.Sorted(maps.Keys(made.Agents)) {
+		if made.Agents[node].Problem != "" {
+			return fmt.Errorf("the client %s has this PIN, but programs on %s cannot use it until the cause in the warning is removed", made.Name, node)
+		}
+	}
+	return nil
 }
 
 // codeCommand returns the command that takes a client's new enrollment code.
@@ -50,7 +66,7 @@ func codeCommand(c fsm.SigningClient) string {
 func signingCode(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "new-code CLIENT",
-		Short: "Create a new enrollment code for a PKCS#11 client",
+		Short: "Create a new enrollment code or PIN for a PKCS#11 client",
 		Long: `Create a new enrollment code for a PKCS#11 client: when its machine is replaced, its PIN is lost,
 its certificate has expired, or the cluster was restored. The current machine works until the code
 is used. This needs the same approvals as creating a client. A client that was closed on purpose
@@ -60,7 +76,9 @@ If a restore has closed the client, the current machine loses its access at once
 opened, if the backup has it as open without a time limit.
 
 For a client for replicas, give the code to "keyferry-client credential replace", which replaces the
-credential that the copies share.`,
+credential that the copies share.
+
+A client on the nodes gets a new PIN instead of a code. Its old PIN stops working at once.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			credential, err := api.CreateEnrollmentCode.Call(c.Context(), a.Client(), signingClientRef(args))

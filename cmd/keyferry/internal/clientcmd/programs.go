@@ -29,8 +29,9 @@ func ProgramsCommand(a *base.App) *cobra.Command {
 		Use:   "programs",
 		Short: "List all programs that use keys: applications and clients",
 		Long: `A program is any software that uses keys. How you connect it depends on where it runs:
-  on a node, with the HSM's own module  keyferry applications create
-  on another machine                    keyferry clients create`,
+  on the nodes                          keyferry clients create --on-nodes
+  on another machine                    keyferry clients create --pkcs11
+  on a node, with the HSM's own module  keyferry applications create`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			list, err := ListPrograms(c.Context(), a, slot)

@@ -31,14 +31,15 @@ func signingShow(a *base.App) *cobra.Command {
 
 			row("Record", recordWords(c.SigningClient))
 			row("Valid until", c.Until.Local().Format(time.DateTime))
-			if c.Replicas {
+			switch m := c.Machine; {
+			case c.OnNodes:
+				row("Runs on", cmp.Or(strings.Join(c.ReadyNodes(), ","), "no node"))
+				setupRows(c.SigningClient, c.Setup, row)
+			case c.Replicas:
 				showReplicas(c.Standing, row)
-			} else {
-				m := c.Machine
-				if c.Enrolled() {
-					row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
-					row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
-				}
+			case c.Enrolled():
+				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
+				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
 			}
 
 			if c.Code.Works(time.Now()) {
@@ -52,6 +53,7 @@ func signingShow(a *base.App) *cobra.Command {
 			for _, w := range c.Warnings {
 				row("Warning", w)
 			}
+			failureRows(c, row)
 		}),
 	}
 }

@@ -1,0 +1,36 @@
+// This file shows what a program needs to use a client on the nodes, and how each node is doing with it.
+
+package clientcmd
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
+	"github.com/keyferry/keyferry/internal/status/words"
+)
+
+const ownerUsage = "the `user` that runs the program on the nodes, and can read its PIN file besides root"
+
+func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
+	if setup == nil {
+		return
+	}
+
+	row("Module", cmp.Or(setup.Module, words.NoNodeModule))
+	row("Token", setup.Token)
+	row("Slot ID", setup.SlotID)
+	row("PIN file", setup.PINFile+", for "+fsm.PINReaders(c.Owner))
+	if setup.Socket != "" {
+		row("Environment", "KEYFERRY_CLIENT_SOCKET="+setup.Socket)
+	}
+}
+
+func failureRows(c api.GetSigningClientResponse, row func(...any)) {
+	for _, f := range c.Failures {
+		row("Failed here", fmt.Sprintf("%s, %s by user %d: %s", f.Time.Local().Format(time.DateTime), f.Operation, f.User, f.Message))
+	}
+}
