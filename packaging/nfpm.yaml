@@ -14,8 +14,9 @@ description: |
   shows which node has which key, copies keys from HSM to HSM through PKCS#11,
   and backs them up. No key ever leaves an HSM in plaintext.
 
-  This package has the daemon with its web pages (WebConf), and the command
-  line. The PKCS#11 module comes from the vendor of the HSM.
+  This package has the daemon with its web pages (WebConf), the command line,
+  and the PKCS#11 module that programs on the node load. The daemon also needs
+  the PKCS#11 module of the HSM, which comes from its vendor.
 overrides:
   deb:
     depends:

@@ -26,9 +26,13 @@ var formats = map[libc][]format{
 // nfpm runs that program in the directory that has the root.
 func nfpm(packager string) format {
 	return func(r release) (string, []byte, error) {
-		needed, err := neededGlibc(r.root.path(r.linked))
-		if err != nil {
-			return "", nil, err
+		needed := 0
+		for _, file := range []string{r.linked, r.module} {
+			version, err := neededGlibc(r.root.path(file))
+			if err != nil {
+				return "", nil, err
+			}
+			needed = max(needed, version)
 		}
 		if r.target.libc == glibc {
 			needed = max(needed, oldestGlibc) // older ones are not tested
@@ -66,7 +70,7 @@ func (r release) tar() (string, []byte, error) {
 	dir := tree(r.root.path("../tar/" + top))
 	err := errors.Join(os.CopyFS(string(dir), os.DirFS(r.root.path("usr/bin"))), dir.copy("LICENSE", "LICENSE"), dir.copy(r.config, r.source+"/"+r.config),
 		os.CopyFS(dir.path("share"), os.DirFS(r.root.path("usr/share"))), os.CopyFS(dir.path("systemd"), os.DirFS(r.root.path("usr/lib/systemd/system"))),
-		os.RemoveAll(dir.path("share/lintian")), dir.copy(path.Base(r.linked), r.root.path(r.linked)), dir.normalize(r.time))
+		os.RemoveAll(dir.path("share/lintian")), dir.copy(path.Base(r.module), r.root.path(r.module)), dir.normalize(r.time))
 	if err != nil {
 		return "", nil, err
 	}

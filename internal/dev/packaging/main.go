@@ -86,18 +86,21 @@ type product struct {
 	guide    string                // what the changelog points to
 	parts    []func(release) error // besides those that each package has
 	libcs    []libc                // of a release
+
+	module      string   // its PKCS#11 module
+	moduleFlags []string // for the compiler
 }
 
 var (
 	server = product{name: "keyferry", source: "packaging", config: "keyferry.toml", cgo: "1", linked: program,
 		embedded: []string{"assets/static/*.LICENSE.txt", "node/people/*.LICENSE.txt"},
 		guide:    "What to do before and after an upgrade:\n    /" + docDir + "/guides/upgrade.md",
-		parts:    []func(release) error{release.addUnit, release.addManual},
-		libcs:    []libc{glibc}}
+		parts:    []func(release) error{release.addUnits, release.addManual},
+		libcs:    []libc{glibc},
+		module:   nodeModule, moduleFlags: []string{"-DON_NODE"}}
 	client = product{name: "keyferry-client", source: "packaging/client", config: "default", cgo: "0", linked: module,
 		guide: "An upgrade restarts the agent. Programs keep their sessions.",
-		parts: []func(release) error{release.addModule},
-		libcs: []libc{glibc, musl}}
+		libcs: []libc{glibc, musl}, module: module}
 )
 
 func (p product) program() string { return "usr/bin/" + p.name }
@@ -131,7 +134,7 @@ func (r release) build() error {
 	}
 
 	r.root = tree(filepath.Join(work, "root"))
-	for _, add := range append([]func(release) error{release.addProgram, release.addHelp, release.addCopyright, release.addChangelog}, r.parts...) {
+	for _, add := range append([]func(release) error{release.addProgram, release.addModule, release.addHelp, release.addCopyright, release.addChangelog}, r.parts...) {
 		if err := add(r); err != nil {
 			return err
 		}

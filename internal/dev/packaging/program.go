@@ -10,6 +10,8 @@ import (
 const (
 	program = "usr/bin/keyferry"
 	module  = "usr/lib/keyferry/keyferry-pkcs11.so" // ssh-agent loads only modules below /usr/lib and /usr/local/lib
+
+	nodeModule = "usr/lib/keyferry/keyferry-node-pkcs11.so"
 )
 
 func (r release) addProgram() error {
@@ -22,12 +24,12 @@ func (r release) addProgram() error {
 }
 
 func (r release) addModule() error {
-	cmd := exec.Command("pkcs11/build", r.root.path(module), "-s")
+	cmd := exec.Command("pkcs11/build", append([]string{r.root.path(r.module), "-s"}, r.moduleFlags...)...)
 	cmd.Env = r.environment(r.target)
 	if _, err := output(cmd); err != nil {
 		return err
 	}
-	return os.Chmod(r.root.path(module), 0o644)
+	return os.Chmod(r.root.path(r.module), 0o644)
 }
 
 // addHelp adds man pages and completion. They come from a build for this machine, which may not be able to run the target's.
@@ -97,6 +99,11 @@ func (r release) addManPages(dir string) error {
 	return nil
 }
 
-func (r release) addUnit() error {
-	return r.root.copy("usr/lib/systemd/system/keyferry.service", "packaging/keyferry.service")
+func (r release) addUnits() error {
+	for _, unit := range []string{"keyferry.service", "keyferry-agent.service"} {
+		if err := r.root.copy("usr/lib/systemd/system/"+unit, "packaging/"+unit); err != nil {
+			return err
+		}
+	}
+	return nil
 }
