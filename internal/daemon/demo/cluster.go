@@ -27,6 +27,7 @@ type Cluster struct {
 	backups     *backupServer // nil without examples
 	reader      *config.Cards // nil without cards
 	client      *pkcs11Client // nil without one
+	stopAgents  func()        // nil until they run
 	closed      map[seat]bool // slots that the user has changed, so that the demo can no longer open them
 	codeChanged bool          // ManualSlot has another mode, so the saved code no longer opens it
 }
@@ -44,8 +45,6 @@ type saved struct {
 	RecoveryCode string `json:"recovery_code,omitempty"`
 
 	Cards []savedCard `json:"cards,omitempty"`
-
-	ClientPIN string `json:"client_pin,omitempty"` // set once the PKCS#11 client has enrolled
 }
 
 func findSoftHSM() (string, error) {
@@ -154,6 +153,11 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 		return nil, err
 	}
 
+	link := filepath.Join(n.Dir, "codes") // for the shell function "on"
+	if err := errors.Join(os.RemoveAll(link), os.Symlink(cfg.CodesDir, link)); err != nil {
+		return nil, err
+	}
+
 	n.Config = cfg
 	n.api = newClient(cfg.Socket)
 	return n, os.WriteFile(n.ConfigPath(), b, 0o600)
@@ -177,7 +181,10 @@ func codesDir(dir string) string {
 
 // Stop stops all daemons concurrently, since no node remains to take over as leader.
 func (c *Cluster) Stop() {
-	c.stopClient()
+	if c.stopAgents != nil {
+		c.stopAgents()
+		defer c.removeClientFiles()
+	}
 	if c.backups != nil {
 		defer c.backups.listener.Close()
 	}

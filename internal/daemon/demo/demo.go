@@ -33,7 +33,7 @@ type Options struct {
 	Out       io.Writer // receives the messages for the user
 	OnReady   func()    // called when the cluster is ready; may be nil
 
-	// ClientModule is the path of keyferry-pkcs11.so. If it is empty, the demo has no PKCS#11 client.
+	// ClientModule is the path of Keyferry's PKCS#11 module. If it is empty, the demo has no PKCS#11 client.
 	ClientModule string
 }
 
@@ -54,6 +54,9 @@ func Run(ctx context.Context, opts Options) error {
 	}
 
 	c.announce("Starting the nodes")
+	if err := c.startAgents(); err != nil {
+		return err
+	}
 	for _, n := range c.Nodes {
 		if err := n.startSelf(ctx); ctx.Err() != nil {
 			return nil // interrupted by the user

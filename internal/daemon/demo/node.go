@@ -33,7 +33,10 @@ func (n *Node) startSelf(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return n.Start(ctx, exec.Command(self, "serve", "--config", n.ConfigPath()))
+
+	cmd := exec.Command(self, "serve", "--config", n.ConfigPath())
+	cmd.Env = append(os.Environ(), config.ExternalAgent+"=1") // see startAgents
+	return n.Start(ctx, cmd)
 }
 
 // Start starts cmd as the daemon of the node and waits until it answers.

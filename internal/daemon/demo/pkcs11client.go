@@ -4,47 +4,61 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
+	"sync"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// ClientName is the name of the demo's PKCS#11 client.
+// ClientName is the name of the demo's client on the nodes.
 const ClientName = "demo-client"
 
 const socketVariable = "KEYFERRY_CLIENT_SOCKET"
 
-// A pkcs11Client is the agent of the demo's client. It runs in the demo's process.
-type pkcs11Client struct {
-	dir, socket string
-	stop        context.CancelFunc
-	ended       chan struct{}
-	err         error // the result of the agent, once it has ended
-}
+// A pkcs11Client is what a program on the first node needs to use the demo's client.
+type pkcs11Client struct{ socket, pin string }
 
-// FindClientModule returns the PKCS#11 module next to this program, or that of the package keyferry-client. It is empty without either.
-func FindClientModule() string {
-	const name = "keyferry-pkcs11.so"
-	self, _ := os.Executable()
-	for _, dir := range []string{filepath.Dir(self), "/usr/lib/keyferry"} {
-		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			return filepath.Join(dir, name)
-		}
+// startAgents runs the agents of all nodes in the demo's process, so that they end with the demo, and not with a node.
+func (c *Cluster) startAgents() error {
+	file, err := os.OpenFile(filepath.Join(c.opts.Dir, "agents.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("opening the log of the agents: %w", err)
 	}
-	return ""
+
+	var agents sync.WaitGroup
+	ctx, stop := context.WithCancel(context.Background())
+	for _, n := range c.Nodes {
+		log := slog.New(slog.NewTextHandler(file, nil)).With("node", n.Name)
+		agents.Go(func() {
+			if err := onnodes.Dir(n.Config.CodesDir).Watch(ctx, agent.NodeConfig(log)); err != nil {
+				log.Error("the agents have stopped", "error", err)
+			}
+		})
+	}
+
+	c.stopAgents = func() {
+		stop()
+		agents.Wait()
+		file.Close()
+	}
+	return nil
 }
 
-// startClient enrolls the client on the first start, and runs its agent.
+// removeClientFiles removes the PINs and credentials, which are outside the demo's directory. The nodes write them again at their start.
+func (c *Cluster) removeClientFiles() {
+	for _, n := range c.Nodes {
+		os.RemoveAll(string(onnodes.Dir(n.Config.CodesDir)))
+	}
+}
+
+// startClient adds the client on the first start, and waits until programs on the first node can use it.
 func (c *Cluster) startClient(ctx context.Context) (err error) {
 	if c.opts.ClientModule == "" {
 		return nil
@@ -53,124 +67,69 @@ func (c *Cluster) startClient(ctx context.Context) (err error) {
 		return err
 	}
 
-	dir := filepath.Join(c.opts.Dir, "client")
-	if c.saved.ClientPIN == "" {
-		if err := c.enroll(ctx, dir); errors.Is(err, errNoClient) {
-			fmt.Fprintln(c.opts.Out, err)
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("enrolling the PKCS#11 client: %w", err)
-		}
+	first := c.Nodes[0]
+	if err := c.addClient(ctx); err != nil { // an earlier demo may have policies
+		fmt.Fprintln(c.opts.Out, "The demo has no PKCS#11 client:", err)
+		return nil
 	}
 
-	if c.client, err = startAgent(dir); err != nil {
-		return fmt.Errorf("starting the PKCS#11 client: %w", err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "env"), []byte(c.variables()), 0o600); err != nil {
-		return err
-	}
-
-	return c.Nodes[0].Await(ctx, "the PKCS#11 client's agent answers", func() (bool, error) {
-		select {
-		case <-c.client.ended:
-			return false, fmt.Errorf("the PKCS#11 client's agent has stopped: %w", c.client.err)
-		default:
+	return first.Await(ctx, "programs can use the PKCS#11 client", func() (bool, error) {
+		client, err := api.GetSigningClient.Call(ctx, first.api.api, api.SigningClientRef{Name: ClientName})
+		if err != nil {
+			return false, fmt.Errorf("reading the PKCS#11 client: %w", err)
 		}
-		report := agent.Status(ctx, dir, c.client.socket, agent.Check{})
-		return len(report.Nodes) > 0, nil
+
+		hasSlot := slices.ContainsFunc(client.Nodes, func(n signing.NodeContact) bool { return n.Node == first.Name && n.HasSlot })
+		if client.InDoubt() || !hasSlot { // the user has changed the demo
+			return true, nil
+		}
+		if !onnodes.Dir(first.Config.CodesDir).Listens(ctx, client.SlotID) {
+			return false, nil
+		}
+
+		pin, err := os.ReadFile(client.Setup.PINFile)
+		if err != nil {
+			return client.Agents[first.Name].Problem != "", nil
+		}
+		c.client = &pkcs11Client{socket: client.Setup.Socket, pin: string(pin)}
+		return true, nil
 	})
 }
 
-var errNoClient = errors.New("the demo has no PKCS#11 client")
-
-// enroll adds the client and enrolls it. After an interruption it starts again with a new code.
-func (c *Cluster) enroll(ctx context.Context, dir string) error {
+// addClient adds the client, unless it exists. Unlike the default, it may also destroy keys.
+func (c *Cluster) addClient(ctx context.Context) error {
 	first := c.Nodes[0].api.api
-	rights := []string{string(p11client.RightSign), string(p11client.RightDecrypt), string(p11client.RightCreate), string(p11client.RightCertificates),
-		string(p11client.RightRename), string(p11client.RightDelete)}
-	if c.opts.Sync != fsm.Automatic {
-		rights = append(rights, string(p11client.RightSingleCopies))
-	}
-
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
-	if err != nil {
+	if err != nil || slices.ContainsFunc(clients, func(c signing.Standing) bool { return c.Name == ClientName && c.OnNodes }) {
 		return err
 	}
 
-	var added api.AddSigningClientResponse
-	if slices.ContainsFunc(clients, func(c signing.Standing) bool { return c.Name == ClientName }) {
-		added, err = api.CreateEnrollmentCode.Call(ctx, first, api.SigningClientRef{Name: ClientName})
-	} else {
-		added, err = api.AddSigningClient.Call(ctx, first,
-			signing.NewClient{Name: ClientName, Slot: ManualSlot, Uses: fsm.KeyKinds(), PKCS11: true, Rights: rights})
-	}
-	if err != nil { // an earlier demo may have policies
-		return fmt.Errorf("%w: %w", errNoClient, err)
+	rights := []string{fsm.RightSign, fsm.RightDecrypt, fsm.RightCreate, fsm.RightCertificates, fsm.RightRename, fsm.RightDelete}
+	if c.opts.Sync != fsm.Automatic {
+		rights = append(rights, fsm.RightSingleCopies)
 	}
 
-	code, err := p11client.ParseEnrollmentCode(added.EnrollmentCode)
-	if err != nil {
-		return err
+	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: ClientName, Slot: ManualSlot, OnNodes: true, Rights: rights})
+	if err == nil && added.Waits != "" {
+		return errors.New(added.Waits)
 	}
-
-	return agent.Enrollment{Dir: dir, Replace: true}.Run(ctx, code, func(e agent.Enrolled) error {
-		c.saved.ClientPIN = e.PIN
-		return c.save()
-	})
-}
-
-// startAgent serves the client in dir. Its socket is elsewhere, where the workers of a web server can reach it.
-func startAgent(dir string) (*pkcs11Client, error) {
-	sockets := codesDir(dir)
-	if err := os.Mkdir(sockets, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, err
-	}
-	if info, err := os.Lstat(sockets); err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
-		return nil, fmt.Errorf("%s belongs to another user: use another --dir", sockets)
-	}
-
-	file, err := os.OpenFile(filepath.Join(dir, "agent.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-
-	log := slog.New(slog.NewTextHandler(file, nil))
-	ctx, stop := context.WithCancel(context.Background())
-	p := &pkcs11Client{dir: dir, socket: filepath.Join(sockets, "agent.sock"), stop: stop, ended: make(chan struct{})}
-	go func() {
-		defer close(p.ended)
-		defer file.Close()
-		p.err = agent.Run(ctx, agent.Config{Dir: dir, Socket: p.socket, Log: log, Refuse: cryptoki.Refuse,
-			Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
-		if p.err == nil {
-			os.RemoveAll(sockets)
-		}
-	}()
-
-	return p, nil
-}
-
-func (c *Cluster) stopClient() {
-	if c.client != nil {
-		c.client.stop()
-		<-c.client.ended
-	}
+	return err
 }
 
 func (c *Cluster) readyClient() *ReadyClient {
 	if c.client == nil {
 		return nil
 	}
-	return &ReadyClient{Module: c.opts.ClientModule, PIN: c.saved.ClientPIN, Env: map[string]string{socketVariable: c.client.socket}}
+	return &ReadyClient{Module: c.opts.ClientModule, PIN: c.client.pin, Env: map[string]string{socketVariable: c.client.socket}}
 }
 
 func (c *Cluster) printClient() {
 	switch {
 	case c.opts.ClientModule == "":
-		fmt.Fprint(c.opts.Out, "\nTo add a PKCS#11 client to the demo, install the package keyferry-client, or use \"make demo\".\n")
+		fmt.Fprint(c.opts.Out, "\nThe demo has no PKCS#11 client, because keyferry-node-pkcs11.so is not installed. Install the package, or use \"make demo\".\n")
 	case c.client != nil:
 		fmt.Fprintf(c.opts.Out, `
-A PKCS#11 client uses the slot %q on any node that runs. Create a key through it:
+Programs on the nodes use the slot %q through Keyferry's PKCS#11 module. Create a key with it:
 
     . %s
     pkcs11-tool --module $MODULE --pin $PIN --keypairgen --key-type EC:prime256v1 --label app --id 0a

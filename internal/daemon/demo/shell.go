@@ -9,9 +9,10 @@ import (
 	"strings"
 )
 
-// onNode is a shell function that runs a command with the socket and the HSM of one node. Its argument is the demo's directory.
+// onNode is a shell function that runs a command with the sockets and the HSM of one node. Its argument is the demo's directory.
 const onNode = `on() {
-	KEYFERRY_SOCKET=%[1]s/"$1"/keyferry.sock SOFTHSM2_CONF=%[1]s/"$1"/softhsm2.conf sh -c 'shift; exec "$@"' on "$@"
+	KEYFERRY_SOCKET=%[1]s/"$1"/keyferry.sock SOFTHSM2_CONF=%[1]s/"$1"/softhsm2.conf \
+		KEYFERRY_CLIENT_SOCKET=$(readlink %[1]s/"$1"/codes)/clients.d/agent.sock sh -c 'shift; exec "$@"' on "$@"
 }
 `
 
@@ -45,7 +46,7 @@ func (c *Cluster) writeShellScript() error {
 func (c *Cluster) variables() string {
 	var script string
 	if c.client != nil {
-		script = fmt.Sprintf("export %s=%s\nMODULE=%s\nPIN=%s\n", socketVariable, quote(c.client.socket), quote(c.opts.ClientModule), quote(c.saved.ClientPIN))
+		script = fmt.Sprintf("export %s=%s\nMODULE=%s\nPIN=%s\n", socketVariable, quote(c.client.socket), quote(c.opts.ClientModule), quote(c.client.pin))
 	}
 	for _, n := range c.Nodes {
 		script += fmt.Sprintf("%s=%d\n", strings.ToUpper(n.Name), n.daemon.Process.Pid)

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
+	"github.com/keyferry/keyferry/internal/p11client/onnodes"
 	"github.com/spf13/cobra"
 )
 
@@ -31,7 +32,7 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 			}
 
 			if opts.ClientModule == "" {
-				opts.ClientModule = demo.FindClientModule()
+				opts.ClientModule = onnodes.FindModule()
 			} else if _, err := os.Stat(opts.ClientModule); err != nil {
 				return fmt.Errorf("--client-module: %w", err)
 			}
