@@ -70,22 +70,25 @@ func init() {
 	}}
 
 	scenarios["ejbca"] = Scenario{Start: emptyCluster, Answers: clientAnswers, Steps: []Step{
-		{Block: "clients create", Before: onNode1(`keyferry slots create ca --node all
-			keyferry keys create ca signKey
+		{Block: "--on-nodes", Before: func(w *World) {
+			w.On("node1").Type("keyferry slots create ca --node all")
+			w.Means("--owner wildfly", "--owner root") // the machines have no other user
+		}},
+		{Block: "clients create", Before: onNode1(`keyferry keys create ca signKey
 			keyferry keys certify ca signKey --placeholder
 			keyferry wait ca signKey`)},
 		{Block: "openssl rand", On: "app"},
 		enroll("app"),
 		{Block: "keyferry-client status", On: "app"},
-		{Block: "slots create"},
-		{Block: "keys create"},
-		{Block: "keyferry wait"},
-		{Block: "applications create", Before: func(w *World) {
-			for _, name := range threeNodes {
-				addSettings(w, name, "restart_units")
-				w.On(name).Must("keyferry reload")
-			}
+	}}
+
+	scenarios["connect-a-program"] = Scenario{Start: emptyCluster, Steps: []Step{
+		{Block: "clients create", Before: onNode1("keyferry slots create ca --for online-ca --node all")},
+		{Block: "--keypairgen"},
+		{Block: "clients show", Before: func(w *World) {
+			w.On("node1").Must("! pkcs11-tool --module /usr/lib/keyferry/keyferry-node-pkcs11.so --pin env:PIN --delete-object --type privkey --id 10")
 		}},
+		{Block: "new-code"},
 	}}
 
 	scenarios["applications"] = Scenario{Start: loneNode, Steps: []Step{

@@ -74,7 +74,7 @@ func furnish() error {
 		mount -t proc proc /proc
 		mount -t tmpfs tmpfs "$TMPDIR"
 		install -D -t "$1/bin" "$2/keyferry" "$2/keyferry-hsm-worker" "$2/keyferry-client"
-		install -D -t "$1/lib/keyferry" "$2/keyferry-pkcs11.so"
+		install -D -t "$1/lib/keyferry" "$2/keyferry-pkcs11.so" "$2/keyferry-node-pkcs11.so"
 		install -D -t "$1/local/bin" system/systemctl system/sudo`, "sh", programs(), filepath.Dir(os.Getenv(programVariable)))
 }
 

@@ -13,7 +13,7 @@ var secrets = []string{
 	`\bkf[a-z]_([\w-]+…?)`,
 	`\b[A-Z0-9]{4,6}(?:-[A-Z0-9]{4,6}){3,}\b`,
 	`(?m)^ *(?:Setup code|Invitation code|Temporary password):?  +(\S+)`,
-	`(?m)^PIN: +([A-Z2-7]{26})$`,
+	`(?m)^PIN:? +([A-Z2-7]{26})$`,
 }
 
 // longestSecret is the length of the longest code that a page shows whole.
