@@ -42,7 +42,9 @@ func TestAcceptKeys(t *testing.T) {
 	}
 
 	summary := func() coverage.Summary { return coverage.Summarize(a.Keys.Coverage()) }
-	eventually(t, "node1 has listed the keys, and node2 that it lacks them", func() bool { return summary().Stuck == 3 })
+	eventually(t, "node1 has listed the keys, and node2 that it lacks them", func() bool {
+		return summary().Stuck == 3 && one("stays-1").Nodes["node2"] == coverage.NotExtractable
+	})
 	if s := summary(); s.Gaps != 3 || s.Open() != 0 || s.Accepted != 0 {
 		t.Errorf("before: %+v", s)
 	}

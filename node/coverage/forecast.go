@@ -104,7 +104,7 @@ func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
 	f.forecastApps(s)
 	f.Sentence = f.sentence()
 	if n := f.UnusableKeys(); n > 0 {
-		f.Sentence += fmt.Sprintf(" Meanwhile, %s cannot be used on any node.", acts.Plural(n, "key"))
+		f.Sentence += fmt.Sprintf(" During this time, %s cannot be used on any node.", acts.Plural(n, "key"))
 	}
 	return f
 }

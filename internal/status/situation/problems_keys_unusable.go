@@ -132,10 +132,10 @@ func (o Outage) steps() (list []string) {
 	return list
 }
 
-// unusableCauses explains an outage by a closed or broken slot, which is urgent itself. An offline node is only a warning, and would
-// hide the outage below it.
+// unusableCauses explains an outage only by a slot that is active nowhere, whose alert is urgent and concerns all its keys. Any other
+// cause, such as an offline node, would look harmless above it.
 func unusableCauses(c causeIndex, p Problem) []problemKey {
-	if slices.ContainsFunc(c.v.Tokens(p.Subject), isOffline) {
+	if slices.ContainsFunc(c.v.Tokens(p.Subject), Token.Active) {
 		return nil
 	}
 	return []problemKey{{slotBroken, "", p.Subject}, {slotClosed, "", p.Subject}}

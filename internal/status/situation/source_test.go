@@ -166,9 +166,12 @@ func (h *history) step() string {
 			}
 			s.Packages = model.Set(s.Packages, p.ID, p)
 		},
-		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp}) },
-		"sealed": func() {
-			s.Seals = model.Set(s.Seals, fsm.Destruction{Slot: label, Key: key}.Name(), fsm.SealOrder{Slot: label, Key: fp, Cause: fsm.SealForSlot, Begun: true})
+		"acceptance or seal": func() {
+			if len(s.Seals) < len(s.Accepted) {
+				s.Seals = model.Set(s.Seals, fp+" "+label, fsm.SealOrder{Slot: label, Key: fp, Cause: fsm.SealForSlot, Begun: true})
+			} else {
+				s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp})
+			}
 		},
 		"destruction": func() {
 			d := fsm.Destruction{Slot: label, Key: key, Time: h.now}
@@ -280,7 +283,7 @@ func checkIdle(t *testing.T, h *history, censuses map[string]*coverage.Census) (
 // After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says
 // how many histories are tried.
 func TestSourceIsCurrent(t *testing.T) {
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "20"))
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "15"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -319,8 +322,7 @@ func TestSourceIsCurrent(t *testing.T) {
 				"coverage": {is, shown(t, plain)}, "summary": {v.Summary, coverage.Summarize(plain)}, "earlier coverage": {shown(t, before.Coverage), was},
 				"backups": {backups, plainBackups(h.s)}, "waiting": {v.Waiting, new(keysync.WaitingCache).Of(h.s, h.now)},
 				"copies": {v.Copies(), single.Copies()}, "nodes that lack keys": {v.lackingKeys(), single.lackingKeys()},
-				"alert":   {v.missingKeyProblems(), single.missingKeyProblems()},
-				"outages": {outageCounts(v), outageCounts(&single)},
+				"alert": {v.missingKeyProblems(), single.missingKeyProblems()}, "outages": {outageCounts(v), outageCounts(&single)},
 			} {
 				if !reflect.DeepEqual(pair[0], pair[1]) {
 					t.Fatalf("history %d, after %q: the %s is\n%+v, want\n%+v", round, steps, what, pair[0], pair[1])

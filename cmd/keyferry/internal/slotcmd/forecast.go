@@ -18,8 +18,8 @@ func ForecastCommand(a *base.App) *cobra.Command {
 		Use:   "forecast [NODE]",
 		Short: "Show what would happen if a node restarted now",
 		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must activate
-them, which keys no node could use meanwhile, and which applications would stop. Any node can show it
-for all others, from what they last reported.
+them, which keys no node could use during this time, and which applications would stop. Any node can
+show it for all others, from what they last reported.
 
 --check reports whether the daemon of this node can be restarted unattended with this version of the program.
 It restarts nothing. After an upgrade, the installation package restarts the daemon only if this check passes.
