@@ -29,6 +29,9 @@ const (
 	OpFreeze    = "freeze"     // KeysArgs -> KeysReply
 	OpRename    = "rename"     // RenameArgs -> KeysReply
 	OpAdapt     = "adapt"      // AdaptArgs -> KeysReply
+
+	OpSetAttributes = "set-attributes" // SetAttributesArgs -> KeysReply
+
 	OpSign      = "sign"       // SignArgs -> BytesReply
 	OpDecrypt   = "decrypt"    // DecryptArgs -> BytesReply
 	OpSecret    = "secret"     // SecretArgs -> BytesReply

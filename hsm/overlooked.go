@@ -14,7 +14,7 @@ const (
 
 // writes are the operations that make or remove objects.
 var writes = map[string]bool{OpGenerate: true, OpDestroy: true, OpRemove: true, OpSeal: true, OpFreeze: true, OpRename: true, OpAdapt: true, OpStore: true, OpStoreData: true,
-	OpSweep: true, OpUnwrap: true, OpSelfTest: true}
+	OpSetAttributes: true, OpSweep: true, OpUnwrap: true, OpSelfTest: true}
 
 // showOverlooked has the child see what it has overlooked by writing, until ctx ends.
 func (m *Module) showOverlooked(ctx context.Context) {

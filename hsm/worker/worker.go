@@ -125,6 +125,9 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpFreeze:    operation((*worker).freeze),
 	hsm.OpRename:    operation((*worker).rename),
 	hsm.OpAdapt:     operation((*worker).adapt),
+
+	hsm.OpSetAttributes: operation((*worker).setAttributes),
+
 	hsm.OpSign:      operation((*worker).sign),
 	hsm.OpSecret:    operation((*worker).useSecret),
 	hsm.OpCatalog:   operation((*worker).catalog),

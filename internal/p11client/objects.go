@@ -59,6 +59,7 @@ type Details struct {
 	Start       string `cbor:"8,keyasint,omitempty"`  // CKA_START_DATE, as YYYYMMDD
 	End         string `cbor:"9,keyasint,omitempty"`  // CKA_END_DATE, likewise
 	Unmet       string `cbor:"10,keyasint,omitempty"` // the attributes that the key was created without, although its program asked for them
+	Insensitive bool   `cbor:"15,keyasint,omitempty"` // some HSM has it with CKA_SENSITIVE=false
 }
 
 // Asked is an attribute of a program's template. It is compared with the new object, and has no part in creating that.

@@ -40,6 +40,7 @@ type Slot interface {
 	Keep(ctx context.Context, p Proof, r Keep) ([]Object, error)
 	Store(ctx context.Context, p Proof, r Store) ([]Object, error)
 	Rename(ctx context.Context, p Proof, r Rename) ([]Object, error)
+	SetAttributes(ctx context.Context, p Proof, r SetAttributes) ([]Object, error)
 	Freeze(ctx context.Context, p Proof, r Freeze) ([]Object, error)
 	Destroy(ctx context.Context, p Proof, r Destroy) error
 }

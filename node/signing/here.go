@@ -146,9 +146,13 @@ func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, f func
 		return s.failure(c, t, f(token, []*key{newKey(t.temporary)}))
 	}
 
-	held, has := s.h.State().Keys[c.Slot][s.h.Name()].List().Lookup(t.Fingerprint)
+	mine := s.h.State().Keys[c.Slot][s.h.Name()]
+	held, has := mine.List().Lookup(t.Fingerprint)
 	if !has {
 		return tryElsewhereError{errMissing}
+	}
+	if mine.Attributes[t.Fingerprint].Revoke != 0 { // the token would still allow what a client has forbidden
+		return tryElsewhereError{fmt.Errorf("%s has yet to take a usage from the key, as a client has ordered", s.h.Name())}
 	}
 
 	shelf := s.cacheFor(c.Slot)

@@ -88,6 +88,7 @@ var kinds = map[string]kind{
 	"key.abandon":         {func() Command { return new(AbandonKey) }, 4, MayReport, false},
 	"key.unmet":           {func() Command { return new(ReportUnmet) }, 6, MayReport, true},
 	"key.order-freeze":    {func() Command { return new(FreezeKey) }, 5, MayReport, true},
+	"key.order-change":    {func() Command { return new(OrderAttributes) }, 8, MayReport, true},
 	"certificate.order":   {func() Command { return new(OrderCertificate) }, 4, MayReport, true},
 	"certificate.report":  {func() Command { return new(ReportOrders) }, 4, MayReport, true},
 	"key.accept":          {func() Command { return new(AcceptKey) }, 3, MayManageKeys, false},

@@ -14,6 +14,8 @@ var actEffects = map[string]effects{
 	keyImport:          {uses: func(kind string) []string { return []string{kind} }},
 	keyFreeze:          {right: RightRename},
 	keyRename:          {right: RightRename},
+	keyDescribe:        {right: RightRename},
+	keyRestrict:        {is: destroyActs, right: RightDelete},     // no client can give a usage back
 	keyRemoveHere:      {is: []string{keyRemoveHere, keyDestroy}}, // repeated on each node, it destroys the key
 	certificateChange:  {right: RightCertificates},
 	certificateImport:  {right: RightCertificates, uses: UsesOfKey},

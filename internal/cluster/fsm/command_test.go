@@ -172,6 +172,7 @@ func TestAuthorization(t *testing.T) {
 		"key.abandon":         {&AbandonKey{Act: "act-2", Slot: "payments", Key: "key-1"}, nodes},
 		"key.unmet":           {&ReportUnmet{Act: "act-2", Slot: "payments", Key: "key-1", Attributes: []string{NotExtractable}}, nodes},
 		"key.order-freeze":    {&FreezeKey{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
+		"key.order-change":    {&OrderAttributes{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
 		"certificate.order":   {testOrder("act-2", []byte{0x30}, "node2"), nodes},
 		"certificate.report":  {&ReportOrders{Slot: "payments", Done: []uint64{7}}, nodes},
 		exportOpen:            {testOpening("payments", "key-1"), operators},

@@ -32,6 +32,8 @@ type Inventory struct {
 
 	Freezing map[string]uint64 `json:"freezing,omitempty" since:"5"` // by fingerprint: indexes of orders to make a key pair unmodifiable
 
+	Attributes map[string]AttributeOrder `json:"attribute_orders,omitempty" since:"8"` // by fingerprint: attributes that the node has yet to change
+
 	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
 
 	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future

@@ -35,7 +35,7 @@ var otherActs = []struct {
 	names string
 }{
 	{MayManageKeys, "key.create key.import key.try-management"}, // of other keys: nobody has the guarded ones in a file
-	{MayManageKeys, "key.freeze"},                               // it changes no name
+	{MayManageKeys, "key.freeze key.describe key.restrict"},     // they change no name
 	{MayManageKeys, "key.prepare-import key.end-import"},        // an import key only lets keys in
 	{MayManageKeys, "certificate.change"},                       // it changes no purpose
 	{MayManageKeys, "crl.sign crl.import"},                      // a list gives nobody a signature of their choice
@@ -45,7 +45,7 @@ var otherActs = []struct {
 	{MayActivate, "slot.activate slot.deactivate slot.prepare node.unseal"},    // the search takes every slot to be open
 	{MayTendCodes, "slot.try-code"},
 	{MayManageCodes, "custody.request node.protect"},
-	{MaySynchronize, "key.destroy-here key.seal key.protect key.freeze-here data.take certs.take certs.obey"},
+	{MaySynchronize, "key.destroy-here key.seal key.protect key.freeze-here key.change-here data.take certs.take certs.obey"},
 	{MayRestartApps, "app.restart app.deliver"},
 	{MayMakeBackups, "backup.create backup.test audit.prune"}, // settle creates backups
 	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},

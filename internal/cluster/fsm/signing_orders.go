@@ -161,12 +161,13 @@ func (c *ReportOrders) validate() error {
 
 func (c *ReportOrders) apply(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
-	if len(inv.Orders)+len(inv.Freezing) == 0 {
+	if len(inv.Orders)+len(inv.Freezing)+len(inv.Attributes) == 0 {
 		return nil
 	}
 
 	orders := inv.Orders
 	inv = inv.withoutFreezing(c.Done)
+	inv = inv.withoutAttributeOrders(c.Done)
 	inv.Orders = maps.Clone(inv.Orders)
 	maps.DeleteFunc(inv.Orders, func(_ string, o CertificateOrder) bool { return slices.Contains(c.Done, o.Index) || c.refusal(o) != "" })
 	if len(inv.Orders) == 0 {
@@ -220,6 +221,9 @@ func (i Inventory) Loses(fingerprint string) (digests []string) {
 func (i Inventory) orderBytes() (size int) {
 	for _, o := range i.Orders {
 		size += orderOverhead + len(o.DER)
+	}
+	for _, o := range i.Attributes {
+		size += o.size()
 	}
 	return size + freezeBytes*len(i.Freezing)
 }

@@ -23,6 +23,8 @@ func ordersAll(s *State) {
 	order.Order.ByClient = true
 	inv.Orders = map[string]CertificateOrder{order.SHA256: order.Order}
 	inv.Freezing = map[string]uint64{"key-1": 8}
+	subject := map[string][]byte{"CKA_SUBJECT": {0x30, 0}}
+	inv.Attributes = map[string]AttributeOrder{"key-1": {Key: subject, Public: subject, Revoke: 1, Index: 9}}
 	h := inv.Keys["key-1"]
 	h.FromClients = h.Certs
 	s.Certificates[0].Label = []byte("ca")
@@ -170,4 +172,33 @@ func TestNamesStayReserved(t *testing.T) {
 
 	s = play(t, s, step{"node2", anna, keysAct("other", certificateChange, "key")})
 	play(t, s, step{"node1", daemon1, &EndAct{ID: "slow", Result: Failed}}, again)
+}
+
+func TestAttributeOrders(t *testing.T) {
+	client := Actor{Kind: ByClient, Name: "app"}
+	s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightRename)}},
+		step{"node1", client, keysAct("describe", keyDescribe)}, step{"node1", anna, keysAct("restrict", keyRestrict)})
+	ordering := func(act string, o AttributeOrder) step {
+		return step{"node1", daemon1, &OrderAttributes{Act: act, Slot: "payments", Nodes: []string{"node2"}, Key: "key-1", Order: o}}
+	}
+
+	_, err := try(t, s, step{"node1", client, keysAct("denied", keyRestrict)})
+	wantCode(t, err, Denied)
+	_, err = try(t, s, ordering("describe", AttributeOrder{Revoke: 1}))
+	wantCode(t, err, NotFound)
+	wantCode(t, checkAttributes(map[string][]byte{"CKA_EXTRACTABLE": {1}}), Invalid)
+
+	s = play(t, s, ordering("restrict", AttributeOrder{Revoke: 1}))
+	first := s.Index
+	s = play(t, s, ordering("describe", AttributeOrder{Key: map[string][]byte{"CKA_END_DATE": []byte("20400101")}}),
+		step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{first}}})
+	left := s.Keys["payments"]["node2"].Attributes["key-1"]
+	if left.Revoke != 1 || string(left.Key["CKA_END_DATE"]) != "20400101" {
+		t.Fatalf("after a report of the first order, node2 has %+v", left)
+	}
+
+	s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{left.Index}}})
+	if orders := s.Keys["payments"]["node2"].Attributes; orders != nil {
+		t.Errorf("node2 still has %+v", orders)
+	}
 }

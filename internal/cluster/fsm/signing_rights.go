@@ -18,8 +18,8 @@ const (
 	RightCreate       = "create"        // key pairs, and the secret keys that it has the right for
 	RightSingleCopies = "create-single" // with RightCreate: also where keys are not copied automatically
 	RightCertificates = "certificates"  // store and remove certificates and public key objects
-	RightRename       = "rename"        // change labels and IDs
-	RightDelete       = "delete"        // destroy keys
+	RightRename       = "rename"        // change labels, IDs, subjects and dates
+	RightDelete       = "delete"        // destroy keys, or take usages from them
 )
 
 // ClientRights lists the rights in display order.

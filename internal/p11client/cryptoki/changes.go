@@ -1,4 +1,4 @@
-// This file answers the functions that create, rename, copy and destroy objects. The parameter newHandle is an unused handle for a
+// This file answers the functions that create, copy and destroy objects. The parameter newHandle is an unused handle for a
 // session object, which the module sends with the call.
 
 package cryptoki
@@ -6,7 +6,6 @@ package cryptoki
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/miekg/pkcs11"
@@ -264,45 +263,6 @@ func (o *object) named(t template) p11client.Object {
 	named.Label = t.label(o.Label)
 	named.ID = t.bytes(pkcs11.CKA_ID, o.ID)
 	return named
-}
-
-func (c *call) rename() error {
-	handle := c.arguments.next().number
-	t := c.arguments.template()
-	if handle&tokenBit != 0 {
-		if err := c.requireWritable(); err != nil {
-			return err
-		}
-		// The request sets both the label and the ID, and must not restore a value that another program has changed.
-		if _, err := c.currentIndex(); err != nil {
-			return err
-		}
-	}
-
-	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
-	if err != nil {
-		return err
-	}
-
-	for _, a := range t {
-		if a.number != pkcs11.CKA_LABEL && a.number != pkcs11.CKA_ID && !o.has(a) {
-			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "clients can change only the label and the ID, not attribute %#x", a.number)
-		}
-	}
-
-	named := o.named(t)
-	if !o.onToken() {
-		storeRecord(c, handle, &named)
-	} else if named.Label != o.Label || !bytes.Equal(named.ID, o.ID) {
-		var now []p11client.Object
-		now, err = c.slot.Rename(c.ctx, c.proof, p11client.Rename{Class: o.Class, Ref: o.Ref, Label: named.Label, ID: named.ID})
-		if len(now) > 0 && !bytes.Equal(now[0].ID, named.ID) {
-			c.slot.Refused(c.ctx, "C_SetAttributeValue", fmt.Sprintf("the key %q has its new certificate, but both keep the ID %x, "+
-				"because %x belongs to an earlier key", o.Label, now[0].ID, named.ID))
-		}
-	}
-
-	return err
 }
 
 // copy makes a session object permanent, as Java does with the keys that it generates.

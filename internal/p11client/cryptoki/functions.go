@@ -31,7 +31,7 @@ var functions = map[string]function{
 	"C_GenerateKeyPair":   {run: (*call).generate, arguments: "fmtt", isChange: true},
 	"C_GenerateKey":       {run: (*call).generateSecret, arguments: "fmt", isChange: true},
 	"C_CreateObject":      {run: (*call).create, arguments: "ft", isChange: true},
-	"C_SetAttributeValue": {run: (*call).rename, arguments: "ft", isChange: true},
+	"C_SetAttributeValue": {run: (*call).setAttributes, arguments: "ft", isChange: true},
 	"C_CopyObject":        {run: (*call).copy, arguments: "ft", isChange: true},
 	"C_DestroyObject":     {run: (*call).destroy, arguments: "f", isChange: true},
 

@@ -270,6 +270,27 @@ func (s *memorySlot) Rename(ctx context.Context, p p11client.Proof, r p11client.
 	return nil, p11client.Errorf(p11client.NoKey, "no such object")
 }
 
+func (s *memorySlot) SetAttributes(ctx context.Context, p p11client.Proof, r p11client.SetAttributes) ([]p11client.Object, error) {
+	if err := s.ask(ctx, "set-attributes", p); err != nil {
+		return nil, err
+	}
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+
+	for _, o := range s.Known().All {
+		if o.Class != r.Class || o.Ref != r.Ref {
+			continue
+		}
+		if subject, set := r.Values[p11client.Subject]; set { // this HSM stores no dates
+			o.Subject = subject
+		}
+		o.Usage &^= r.Revoke
+		return s.put(o), nil
+	}
+	return nil, p11client.Errorf(p11client.NoKey, "no such object")
+}
+
 func (s *memorySlot) Freeze(ctx context.Context, p p11client.Proof, r p11client.Freeze) (pair []p11client.Object, err error) {
 	if err := s.ask(ctx, "freeze", p); err != nil {
 		return nil, err

@@ -132,7 +132,7 @@ func TestModule(t *testing.T) {
 		{"session objects", testSessionObjects}, {"freeze", testFreeze}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
 		{"slots", testSlots}, {"ciphers", testCiphers}, {"secret keys", testSecretKeys}, {"templates", testTemplates}, {"offered", testOffered},
-		{"unmet", testUnmet},
+		{"unmet", testUnmet}, {"set attributes", testSetAttributes},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := program{T: t, Ctx: pkcs11.New(library), agent: newAgent(t)}
@@ -389,7 +389,7 @@ func testAttributes(p program) {
 
 	p.want(pkcs11.CKR_ATTRIBUTE_SENSITIVE, second(p.GetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_VALUE, nil)})))
 	p.want(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, second(p.GetAttributeValue(p.session, k.public, attributes{attr(pkcs11.CKA_SIGN, nil)})))
-	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "x"), attr(pkcs11.CKA_DERIVE, false)}))
+	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, "x"), attr(pkcs11.CKA_LOCAL, true)}))
 	p.ok(p.SetAttributeValue(p.session, k.private, attributes{attr(pkcs11.CKA_LABEL, ""), attr(pkcs11.CKA_DERIVE, true)}))
 	if n := p.agent.slot.count("rename"); n != 0 {
 		p.Errorf("%d renames", n)

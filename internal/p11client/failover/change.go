@@ -62,6 +62,13 @@ func (s *Slot) Rename(ctx context.Context, p p11client.Proof, r p11client.Rename
 	return changed.Objects, err
 }
 
+// SetAttributes implements p11client.Slot.
+func (s *Slot) SetAttributes(ctx context.Context, p p11client.Proof, r p11client.SetAttributes) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := sendChange(ctx, s, p11client.OpSetAttributes, r.Ref, p, r)
+	return changed.Objects, err
+}
+
 // Freeze implements p11client.Slot.
 func (s *Slot) Freeze(ctx context.Context, p p11client.Proof, r p11client.Freeze) ([]p11client.Object, error) {
 	r.Request = newRequestID()

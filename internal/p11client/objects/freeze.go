@@ -106,15 +106,16 @@ func (v *clientView) freezePending(node, fingerprint string) bool {
 	return v.inventories()[node].Freezing[fingerprint] != 0
 }
 
-// dueFreezes returns the keys whose freeze order this node can carry out now. A key must have its current names first, because they cannot
-// change afterwards, and a node with the same token may have to go first. A key that no node has any more is due as well, so that its order
-// ends.
+// dueFreezes returns the keys whose freeze order this node can carry out now. A key must have its current names and attributes first,
+// because they cannot change afterwards, and a node with the same token may have to go first. A key that no node has any more is due as
+// well, so that its order ends.
 func (o *Objects) dueFreezes(s *fsm.State, slot string) []string {
 	me := o.h.Name()
 	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
 		_, exists := v.reportedKey(fp)
-		return (exists && !v.isUpToDate(me, fp)) || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })
+		behind := (exists && !v.isUpToDate(me, fp)) || v.attributesPending(me, fp)
+		return behind || slices.ContainsFunc(o.nodesThatGoFirst(s, slot), func(other string) bool { return v.freezePending(other, fp) })
 	})
 	return due[:min(len(due), hsm.MaxBatch)]
 }

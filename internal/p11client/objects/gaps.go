@@ -90,6 +90,10 @@ func (v *clientView) outdated(node string) map[string][]string {
 		mark(fp)
 	}
 
+	for fp := range inv.Attributes {
+		mark(fp)
+	}
+
 	for fp, h := range inv.List().All() {
 		if v.sameEverywhere(h) { // true for nearly all keys
 			continue

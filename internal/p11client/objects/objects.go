@@ -64,6 +64,7 @@ func (o *Objects) Handle(m *p11client.Mux) {
 	p11client.OpKeep.Handle(m, o.keep)
 	p11client.OpStore.Handle(m, o.store)
 	p11client.OpRename.Handle(m, o.rename)
+	p11client.OpSetAttributes.Handle(m, o.setAttributes)
 	p11client.OpFreeze.Handle(m, o.freeze)
 	p11client.OpDestroy.Handle(m, o.destroy)
 }

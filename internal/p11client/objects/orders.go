@@ -1,5 +1,5 @@
-// This file carries out the orders that wait for this node: to store, rename or remove a certificate, or to make a key unmodifiable.
-// It retries each order until the token shows the result.
+// This file carries out the orders that wait for this node: to store, rename or remove a certificate, to change attributes of a
+// key, or to make a key unmodifiable. It retries each order until the token shows the result.
 
 package objects
 
@@ -68,6 +68,9 @@ func lastOrder(inv fsm.Inventory) (index uint64) {
 	for _, o := range inv.Orders {
 		index = max(index, o.Index)
 	}
+	for _, o := range inv.Attributes {
+		index = max(index, o.Index)
+	}
 	for _, i := range inv.Freezing {
 		index = max(index, i)
 	}
@@ -88,14 +91,15 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 
 		token, err := o.deps.Slots.Token(slot)
 		due := o.dueOrders(s, slot)
+		attributes := o.dueAttributes(s, slot)
 		freezes := o.dueFreezes(s, slot)
-		if err != nil || len(due)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
+		if err != nil || len(due)+len(attributes)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			o.failures.Delete(slot) // it waits for something else
 			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *fsm.State) bool { return now != s })
 			continue
 		}
 
-		err = errors.Join(o.applyOrders(ctx, slot, token, due), o.applyFreezes(ctx, slot, token, freezes))
+		err = errors.Join(o.applyOrders(ctx, slot, token, due), o.applyAttributes(ctx, slot, token, attributes), o.applyFreezes(ctx, slot, token, freezes))
 		if err == nil {
 			o.failures.Delete(slot)
 		} else if failed { // one failure may be a restart of the module

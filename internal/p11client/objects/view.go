@@ -98,7 +98,9 @@ func (v *clientView) seesCertificate(c *certificate) bool {
 func (v *clientView) list() (list []p11client.Object) {
 	for _, k := range v.keys {
 		if v.seesKey(k) && !v.shadowedKeys()[k.fingerprint] {
-			list = append(list, withUnmet(v.state, v.client.Slot, objectsOf(v.withSize(k), k.fingerprint))...)
+			objects := objectsOf(v.withSize(k), k.fingerprint)
+			objects[0].Details.Insensitive = v.insensitiveAnywhere(k.fingerprint)
+			list = append(list, withUnmet(v.state, v.client.Slot, objects)...)
 		}
 	}
 
@@ -126,6 +128,16 @@ func (v *clientView) withSize(k *key) hsm.Key {
 	return sized
 }
 
+// insensitiveAnywhere reports whether some node has a key with CKA_SENSITIVE=false. Copies are sensitive even if their original is not.
+func (v *clientView) insensitiveAnywhere(fingerprint string) bool {
+	for _, inv := range v.inventories() {
+		if h, has := inv.List().Lookup(fingerprint); has && !h.Sensitive {
+			return true
+		}
+	}
+	return false
+}
+
 // isUpToDate reports whether a node has a key with its latest names and certificates.
 func (v *clientView) isUpToDate(node, fingerprint string) bool {
 	has := v.inventories()[node].List().Has(fingerprint)
@@ -142,6 +154,9 @@ func (v *clientView) isComplete() bool {
 	}
 
 	for _, k := range v.keys {
+		if v.attributesPending(v.node, k.fingerprint) {
+			return false
+		}
 		// A key whose public half could not be determined yet may be one of the client's.
 		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) {
 			return false
