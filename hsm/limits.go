@@ -32,8 +32,8 @@ const (
 	networkSessions = 32
 	// networkLanes is how many of them work on many objects.
 	networkLanes = 8
-	// MaxSign bounds what is signed in one call; callers sign digests.
-	MaxSign = 64 << 10
+	// MaxSign bounds what is signed in one call. Ed25519 and ML-DSA sign whole messages, such as a CRL.
+	MaxSign = 16 << 20
 	// MaxOAEPLabel bounds the label of RSA-OAEP. Protocols use a few words.
 	MaxOAEPLabel = 1 << 10
 	// MaxRandom bounds the random bytes of one call.

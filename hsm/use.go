@@ -68,7 +68,7 @@ func (t *Token) Sign(ctx context.Context, key Key, m Method, data []byte) ([]byt
 
 func (t *Token) sign(ctx context.Context, key Ref, m Method, data []byte) ([]byte, error) {
 	if len(data) == 0 || len(data) > MaxSign {
-		return nil, &Error{Code: BadInput, Object: t.name(), Detail: "nothing to sign, or too much"}
+		return nil, &Error{Code: BadInput, Object: t.name(), Detail: fmt.Sprintf("1 to %d bytes can be signed, not %d", MaxSign, len(data))}
 	}
 	r, err := once[BytesReply](ctx, t.module, OpSign, SignArgs{t.Serial, key, m.Mechanism, data, m.Hash, m.Salt, m.Hashes}, keyDeadline)
 	return r.Bytes, err

@@ -16,6 +16,8 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -105,7 +107,8 @@ func TestMLDSAEveryWay(t *testing.T) {
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
-	}{{"file", c.file}, {"certificates", c.certificates}, {"package", c.copies}, {"signing", c.signatures}, {"backup", c.backup}, {"escrow", c.escrow}} {
+	}{{"file", c.file}, {"certificates", c.certificates}, {"package", c.copies}, {"signing", c.signatures},
+		{"large message", c.largeMessage}, {"backup", c.backup}, {"escrow", c.escrow}} {
 		if !t.Run(step.name, step.run) {
 			return
 		}
@@ -257,6 +260,23 @@ func (c pqCluster) signatures(t *testing.T) {
 		c.write(t, "public", []byte(public.PublicKey))
 		c.openssl(t, "pkeyutl -verify -rawin -pubin -inkey public -in message -sigfile signature")
 	}
+}
+
+// largeMessage has a PKCS#11 client sign as much as the largest CRL has.
+func (c pqCluster) largeMessage(t *testing.T) {
+	m := c.members[0]
+	terms := fsm.SigningClient{Name: "ca", Slot: "pq", Uses: fsm.KeyKinds(), Rights: []string{fsm.RightSign}}
+	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
+	message := bytes.Repeat([]byte{7}, p11client.MaxMessage)
+	signature, err := request(p, p11client.OpSign, p11client.Sign{Key: c.keys["ca"], Scheme: p11client.MLDSA, Data: message})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c.write(t, "message", message)
+	c.write(t, "signature", signature.Bytes)
+	c.chain(t, m, "ca")
+	c.openssl(t, "pkeyutl -verify -rawin -certin -inkey ca.pem -in message -sigfile signature")
 }
 
 // backup restores on node3, and on node4, which takes the EC key and names the cause for the others.

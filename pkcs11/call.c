@@ -14,6 +14,9 @@ typedef struct {
 	buffer record;           // the object, or the session's operation
 	bool inherited;          // from the parent process
 
+	const char *collecting; // the function whose parts may wait in pending: see part_hold
+	buffer pending;
+
 	CK_FLAGS flags;
 	bool searching;
 	buffer found;
@@ -81,8 +84,15 @@ static entry *add(CK_ULONG handle, CK_SLOT_ID slot, CK_SESSION_HANDLE owner)
 	return &entries[entry_count++];
 }
 
+static void stop_collecting(entry *e)
+{
+	e->collecting = NULL;
+	buffer_free(&e->pending);
+}
+
 static void drop(entry *e)
 {
+	stop_collecting(e);
 	buffer_free(&e->record);
 	buffer_free(&e->found);
 	*e = entries[--entry_count];
@@ -260,6 +270,42 @@ CK_RV search_end(CK_SESSION_HANDLE handle)
 	return rv;
 }
 
+// Mechanisms that sign whole messages have all input so far in their record, which each call carries to the agent and back. So parts
+// wait until they are as large as the record. Otherwise the time for a message in small parts would grow with the square of its size.
+enum { LARGE_RECORD = 128 << 10 };
+
+void parts_collect(CK_SESSION_HANDLE handle, const char *function)
+{
+	entry *s;
+	if (!lock_session(handle, &s) && s->record.len > LARGE_RECORD)
+		s->collecting = function;
+	unlock();
+}
+
+bool part_hold(CK_SESSION_HANDLE handle, const char *function, const void *data, size_t len)
+{
+	entry *s;
+	bool held = !lock_session(handle, &s) && data && s->collecting == function &&
+		    len < s->record.len - s->pending.len && buffer_reserve(&s->pending, len);
+	if (held)
+		buffer_append(&s->pending, data, len);
+	unlock();
+	return held;
+}
+
+const char *parts_take(CK_SESSION_HANDLE handle, buffer *parts)
+{
+	entry *s;
+	const char *function = NULL;
+	if (!lock_session(handle, &s) && s->pending.len) {
+		function = s->collecting;
+		*parts = s->pending;
+		s->pending = (buffer){0};
+	}
+	unlock();
+	return function;
+}
+
 static bool needed(const call *c, const entry *e, CK_OBJECT_HANDLE named)
 {
 	if (!e->owner || e->slot != c->slot || (c->traits & RELEASE && e->inherited))
@@ -320,8 +366,10 @@ static bool store(const call *c, field record)
 	entry *s = find(c->session, true);
 	if (!s)
 		return true;
-	if (record.number == RECORD_OPERATION)
+	if (record.number == RECORD_OPERATION) {
+		stop_collecting(s);
 		return buffer_set(&s->record, record.data, record.len);
+	}
 	if (record.number == RECORD_LOGIN) {
 		log_out(c->slot);
 		logins[c->slot].inherited = false;
@@ -413,8 +461,10 @@ CK_RV call_end(call *c)
 		c->rv = CKR_DEVICE_ERROR;
 	if (c->traits & STEP && c->rv && c->rv != CKR_BUFFER_TOO_SMALL && c->rv != CKR_OPERATION_NOT_INITIALIZED) {
 		entry *s;
-		if (!lock_session(c->session, &s))
+		if (!lock_session(c->session, &s)) {
+			stop_collecting(s);
 			buffer_free(&s->record);
+		}
 		unlock();
 	}
 	buffer_free(&c->request);

@@ -419,14 +419,47 @@ static CK_RV produce(const char *function, CK_SESSION_HANDLE session, const CK_B
 // More than LARGE bytes may not fit into a message. They are signed, verified or digested in parts.
 enum { LARGE = MAX_MESSAGE - (256 << 10), PART = 128 << 10 };
 
+// Sends the parts that wait in the module. That must precede any other use of the operation.
+static CK_RV flush(CK_SESSION_HANDLE session)
+{
+	buffer parts = {0};
+	const char *function = parts_take(session, &parts);
+	CK_RV rv = function ? feed(function, session, parts.data, parts.len, NULL, 0) : CKR_OK;
+	buffer_free(&parts);
+	return rv;
+}
+
+static CK_RV update_part(const char *function, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len)
+{
+	if (part_hold(session, function, data, len))
+		return CKR_OK;
+	CK_RV rv = flush(session);
+	rv = rv ? rv : feed(function, session, data, len, NULL, 0);
+	if (!rv)
+		parts_collect(session, function);
+	return rv;
+}
+
 static CK_RV update(const char *function, CK_SESSION_HANDLE session, const CK_BYTE *data, CK_ULONG len)
 {
 	for (; data && len > PART; data += PART, len -= PART) {
-		CK_RV rv = feed(function, session, data, PART, NULL, 0);
+		CK_RV rv = update_part(function, session, data, PART);
 		if (rv)
 			return rv;
 	}
-	return feed(function, session, data, len, NULL, 0);
+	return update_part(function, session, data, len);
+}
+
+static CK_RV produce_final(const char *function, CK_SESSION_HANDLE session, CK_BYTE *result, CK_ULONG *result_len)
+{
+	CK_RV rv = flush(session);
+	return rv ? rv : produce(function, session, NULL, 0, result, result_len);
+}
+
+static CK_RV verify_final(CK_SESSION_HANDLE session, const CK_BYTE *signature, CK_ULONG len)
+{
+	CK_RV rv = flush(session);
+	return rv ? rv : feed("C_VerifyFinal", session, NULL, 0, signature, len);
 }
 
 // A function that takes all input at once, and the two that take it in parts.
@@ -448,7 +481,7 @@ static CK_RV produce_whole(family f, CK_SESSION_HANDLE session, const CK_BYTE *d
 		return CKR_BUFFER_TOO_SMALL;
 	}
 	rv = rv ? rv : update(f.update, session, data, len);
-	return rv ? rv : produce(f.final, session, NULL, 0, result, result_len);
+	return rv ? rv : produce_final(f.final, session, result, result_len);
 }
 
 #define WHOLE(name) \
@@ -463,7 +496,7 @@ static CK_RV produce_whole(family f, CK_SESSION_HANDLE session, const CK_BYTE *d
 #define SINGLE(name) \
 	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len, CK_BYTE *to, CK_ULONG *n) { return produce(#name, s, data, len, to, n); }
 #define FINAL(name) \
-	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *to, CK_ULONG *n) { return produce(#name, s, NULL, 0, to, n); }
+	CK_RV name(CK_SESSION_HANDLE s, CK_BYTE *to, CK_ULONG *n) { return produce_final(#name, s, to, n); }
 
 START(C_SignInit) WHOLE(C_Sign) UPDATE(C_SignUpdate) FINAL(C_SignFinal)
 START(C_DecryptInit) SINGLE(C_Decrypt) SINGLE(C_DecryptUpdate) FINAL(C_DecryptFinal)
@@ -478,13 +511,16 @@ CK_RV C_Verify(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG len, CK_BYTE *
 	if (len <= LARGE)
 		return feed(__func__, session, data, len, signature, signature_len);
 	CK_RV rv = update("C_VerifyUpdate", session, data, len);
-	return rv ? rv : feed("C_VerifyFinal", session, NULL, 0, signature, signature_len);
+	return rv ? rv : verify_final(session, signature, signature_len);
 }
 
-CK_RV C_VerifyFinal(CK_SESSION_HANDLE session, CK_BYTE *signature, CK_ULONG len) { return feed(__func__, session, NULL, 0, signature, len); }
+CK_RV C_VerifyFinal(CK_SESSION_HANDLE session, CK_BYTE *signature, CK_ULONG len) { return verify_final(session, signature, len); }
 
 CK_RV C_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE *state, CK_ULONG *len)
 {
+	CK_RV rv = flush(session);
+	if (rv)
+		return rv;
 	call c = call_begin("SaveOperation", 0, session, 0);
 	call_require(&c, len, CKR_ARGUMENTS_BAD);
 	if (call_run(&c) && !c.rv)

@@ -101,3 +101,9 @@ void login_forget(CK_SLOT_ID slot);
 CK_RV search_start(CK_SESSION_HANDLE handle, field found);
 CK_RV search_next(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE *to, CK_ULONG most, CK_ULONG *count);
 CK_RV search_end(CK_SESSION_HANDLE handle);
+
+// After parts_collect, part_hold may keep the next parts for that function, and reports whether it has. parts_take hands them over,
+// and returns their function, or NULL if there are none.
+void parts_collect(CK_SESSION_HANDLE handle, const char *function);
+bool part_hold(CK_SESSION_HANDLE handle, const char *function, const void *data, size_t len);
+const char *parts_take(CK_SESSION_HANDLE handle, buffer *parts);

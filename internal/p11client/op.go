@@ -43,7 +43,7 @@ func (op Op[Request, Reply]) Call(c *Conn, proof Proof, request Request) (reply 
 // Encode returns a request as it is written to a Conn.
 func (op Op[Request, Reply]) Encode(proof Proof, request Request) ([]byte, error) {
 	b := bytes.NewBuffer(make([]byte, 0, 256)) // enough for most signatures
-	err := encodeFrame(b, head{Op: op.Name, Proof: proof}, &request, MaxRequest)
+	err := encodeFrame(b, head{Op: op.Name, Proof: proof}, &request, requestLimit(op.Name))
 	return b.Bytes(), err
 }
 
@@ -73,6 +73,9 @@ type Caller struct {
 // A Mux dispatches requests to the handlers of a node. The zero value is ready to use.
 type Mux struct {
 	handlers map[string]handler
+
+	checkLarge func(Caller) error // see AdmitLarge
+	large      chan struct{}      // a semaphore for large requests
 }
 
 type handler func(ctx context.Context, c Caller, body []byte, out *bytes.Buffer) error
@@ -106,21 +109,18 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 	var in, out bytes.Buffer
 	for {
 		conn.SetReadDeadline(time.Now().Add(IdleTimeout))
-		h, body, err := readFrame(conn, &in, MaxRequest)
+		size, err := readLength(conn, &in)
 		if err != nil {
 			return err
 		}
 
-		caller.Proof = h.Proof
-		if handle, ok := m.handlers[h.Op]; ok {
-			err = handle(ctx, caller, body, &out)
+		if size > MaxRequest {
+			err = m.answerLarge(ctx, conn, caller, size, &in, &out)
 		} else {
-			err = Errorf(Unsupported, "this node does not have the operation %.40q: upgrade it", h.Op)
+			err = m.answer(ctx, conn, caller, size, &in, &out)
 		}
 		if err != nil {
-			if err := encodeFrame(&out, head{Err: asError(err)}, &None{}, MaxReply); err != nil {
-				return err
-			}
+			return err
 		}
 
 		conn.SetWriteDeadline(time.Now().Add(IdleTimeout))
@@ -133,12 +133,36 @@ func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) erro
 	}
 }
 
+// answer reads the rest of a request, and puts the reply into out. in has the frame's length, which is size. After an error, the
+// connection must be closed.
+func (m *Mux) answer(ctx context.Context, conn net.Conn, caller Caller, size int64, in, out *bytes.Buffer) error {
+	h, body, err := resumeFrame(conn, in, maxSignRequest)
+	if err != nil {
+		return err
+	}
+
+	caller.Proof = h.Proof
+	switch handle, known := m.handlers[h.Op]; {
+	case !known:
+		err = Errorf(Unsupported, "this node does not have the operation %.40q: upgrade it", h.Op)
+	case size > int64(requestLimit(h.Op)):
+		err = tooLargeError(int(size), requestLimit(h.Op))
+	default:
+		err = handle(ctx, caller, body, out)
+	}
+
+	if err != nil {
+		return encodeFrame(out, head{Err: asError(err)}, &None{}, MaxReply)
+	}
+	return nil
+}
+
 // A frame is four bytes of length, then a head and a body in CBOR. A connection carries one request at a time.
 
 // Limits of frames, in bytes.
 const (
-	MaxRequest = 128 << 10
-	MaxReply   = 64 << 20 // the listing of a large slot
+	MaxRequest = 128 << 10 // except for a signature: see large.go
+	MaxReply   = 64 << 20  // the listing of a large slot
 )
 
 type head struct {
@@ -155,7 +179,7 @@ var (
 
 // encodeFrame replaces the content of b with a frame.
 func encodeFrame[T any](b *bytes.Buffer, h head, body *T, limit int) error {
-	var length [4]byte
+	var length [lengthSize]byte
 	b.Reset()
 	b.Write(length[:])
 	if err := encoding.MarshalToBuffer(&h, b); err != nil {
@@ -173,27 +197,35 @@ func encodeFrame[T any](b *bytes.Buffer, h head, body *T, limit int) error {
 	return nil
 }
 
-// readFrame returns the head and the body of the next frame. The body is valid until b changes.
-func readFrame(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
-	b.Reset()
-	return resumeFrame(r, b, limit)
+// lengthSize is the size of a frame's length.
+const lengthSize = 4
+
+// readLength returns the length of the next frame. b may already hold the beginning of that frame.
+func readLength(r io.Reader, b *bytes.Buffer) (int64, error) {
+	if _, err := io.CopyN(b, r, int64(max(lengthSize-b.Len(), 0))); err != nil {
+		return 0, err
+	}
+	return int64(binary.BigEndian.Uint32(b.Bytes())), nil
 }
 
-// resumeFrame is like readFrame, but b may already hold the beginning of the frame.
+// resumeFrame returns the head and the body of the frame whose beginning b may already hold. The body is valid until b changes.
 func resumeFrame(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
-	const length = 4
-	if _, err := io.CopyN(b, r, int64(max(length-b.Len(), 0))); err != nil {
+	size, err := readLength(r, b)
+	if err != nil {
 		return h, nil, err
 	}
-	size := int64(binary.BigEndian.Uint32(b.Bytes()))
 	if size > int64(limit) {
-		return h, nil, fmt.Errorf("the other side announced a message of %d bytes", size)
+		return h, nil, announcedError(size)
 	}
-	if _, err := io.CopyN(b, r, length+size-int64(b.Len())); err != nil {
+	if _, err := io.CopyN(b, r, lengthSize+size-int64(b.Len())); err != nil {
 		return h, nil, err
 	}
-	body, err = decoding.UnmarshalFirst(b.Bytes()[length:], &h)
+	body, err = decoding.UnmarshalFirst(b.Bytes()[lengthSize:], &h)
 	return h, body, err
+}
+
+func announcedError(size int64) error {
+	return fmt.Errorf("the other side announced a message of %d bytes", size)
 }
 
 // wipe clears a buffer, which may hold a proof or decrypted data, and releases it if it is large.

@@ -18,9 +18,14 @@ var (
 
 // Limits, in bytes.
 const (
-	MaxMessage = 32 << 10 // of a message that is signed without hashing it first
-	MaxRandom  = 32 << 10
-	MaxSecret  = 64 << 10 // of the plain text or message for a secret key
+	// MaxMessage bounds a message that is signed without hashing it first, as with ML-DSA. It fits a CRL with 300,000 entries of 53 bytes.
+	// The module, the agent, the node and its HSM worker each have the whole message in memory.
+	MaxMessage = 16 << 20
+
+	MaxDigest = 32 << 10 // of the input of RSA and ECDSA, which use far less
+	MaxAAD    = 32 << 10
+	MaxRandom = 32 << 10
+	MaxSecret = 64 << 10 // of the plain text or message for a secret key
 )
 
 // A Scheme is a signature or encryption scheme.
@@ -62,7 +67,7 @@ type Secret struct {
 	Decrypt bool        `cbor:"4,keyasint,omitempty"`
 	Hash    crypto.Hash `cbor:"5,keyasint,omitempty"` // with HMAC
 	IV      []byte      `cbor:"6,keyasint,omitempty"`
-	AAD     []byte      `cbor:"7,keyasint,omitempty"` // with AESGCM, at most MaxMessage bytes
+	AAD     []byte      `cbor:"7,keyasint,omitempty"` // with AESGCM, at most MaxAAD bytes
 	Tag     int         `cbor:"8,keyasint,omitempty"` // with AESGCM: bytes at the end of the ciphertext
 }
 
@@ -78,8 +83,8 @@ func (r Secret) Check() error {
 		return Errorf(Invalid, "the IV of AES-GCM has %d bytes: the program must supply 8 to 128, usually 12", len(r.IV))
 	case gcm && (r.Tag < 12 || r.Tag > aes.BlockSize):
 		return Errorf(Invalid, "the tag of AES-GCM must have 96 to 128 bits")
-	case len(r.AAD) > MaxMessage:
-		return Errorf(Invalid, "the additional data has %d bytes, and the limit is %d", len(r.AAD), MaxMessage)
+	case len(r.AAD) > MaxAAD:
+		return Errorf(Invalid, "the additional data has %d bytes, and the limit is %d", len(r.AAD), MaxAAD)
 	case !gcm && r.Tag|len(r.AAD) != 0:
 		return Errorf(Invalid, "only AES-GCM has a tag and additional data")
 	case r.Scheme == AESCBC && (len(r.IV) != aes.BlockSize || size%aes.BlockSize != 0):

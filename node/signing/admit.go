@@ -173,6 +173,10 @@ func (s *Signing) Handle(m *p11client.Mux) {
 	p11client.OpHello.Handle(m, s.hello)
 	p11client.OpLogin.Handle(m, s.login)
 	s.handleUse(m)
+	m.AdmitLarge(func(c p11client.Caller) error {
+		_, err := s.Identify(c)
+		return err
+	})
 }
 
 // authenticate authenticates a PKCS#11 client by its certificate. The result is never nil.

@@ -117,8 +117,8 @@ func (k *key) checkSign(r p11client.Sign) error {
 	}
 
 	switch pss := r.Scheme == p11client.RSAPSS; {
-	case len(r.Data) == 0 || len(r.Data) > maxMessage:
-		return invalid("the data has %d bytes: it must have 1 to %d", len(r.Data), maxMessage)
+	case len(r.Data) == 0 || len(r.Data) > p11client.MaxMessage:
+		return invalid("the data has %d bytes: it must have 1 to %d", len(r.Data), p11client.MaxMessage)
 	case !pss && (r.Hash != 0 || r.Salt != 0):
 		return invalid("only RSA-PSS takes a hash and a salt")
 	case r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.rsa.Size()-pkcs1Padding:
@@ -145,7 +145,7 @@ func (k *key) checkSign(r p11client.Sign) error {
 // includes the message, Hashes is set and the HSM gets the message.
 func (k *key) method(r p11client.Sign) hsm.Method {
 	m := hsm.Method{Mechanism: hsm.Mechanism(r.Scheme), Hash: r.Hash, Salt: r.Salt, Hashes: r.MessageHash}
-	if k.Allows(m.Mechanism) || m.Number() == 0 || !k.AllowsNumber(m.Number()) || len(r.Message) == 0 || len(r.Message) > maxMessage {
+	if k.Allows(m.Mechanism) || m.Number() == 0 || !k.AllowsNumber(m.Number()) || len(r.Message) == 0 || len(r.Message) > p11client.MaxMessage {
 		m.Hashes = 0
 	}
 	return m

@@ -44,8 +44,8 @@ var signWhole = map[string]string{Ed25519: "Ed25519", MLDSA: "ML-DSA"}
 
 var hashes = map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
 
-// maxMessage bounds what is signed whole: with base64 it fits into the body of a request.
-const maxMessage = p11client.MaxMessage
+// maxMessage bounds what is signed whole over HTTPS: with base64 it fits into the body of a request.
+const maxMessage = 32 << 10
 
 func invalid(format string, args ...any) *Error { return fail(400, "invalid", format, args...) }
 

@@ -95,7 +95,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 		empty.Data = nil
 
 		largest.Data = make([]byte, p11client.MaxSecret)
-		largest.AAD = make([]byte, p11client.MaxMessage)
+		largest.AAD = make([]byte, p11client.MaxAAD)
 		for _, r := range []p11client.Secret{gcm("aes"), empty, largest, {Key: ref["aes"], Scheme: p11client.AESCBC, Data: text, IV: iv}} {
 			want := chained
 			plain := r.Data

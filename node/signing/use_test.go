@@ -151,7 +151,7 @@ func TestAgents(t *testing.T) {
 	t.Run("Invalid", func(t *testing.T) {
 		for says, r := range map[string]p11client.Sign{
 			"has 0 bytes":          {Key: ref["p256"], Scheme: p11client.ECDSA},
-			"1 to 32768":           {Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage + 1)},
+			"1 to 16777216":        {Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage + 1)},
 			"does not sign with x": {Key: ref["p256"], Scheme: "x", Data: data(32)},
 			"with rsa-oaep":        {Key: ref["rsa"], Scheme: p11client.RSAOAEP, Data: data(32)},
 			"only RSA-PSS":         {Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32), Salt: 1},

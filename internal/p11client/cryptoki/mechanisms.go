@@ -151,7 +151,7 @@ func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 			return err
 		}
 		op.Label = m.pointee
-		if len(m.pointee) > p11client.MaxMessage {
+		if len(m.pointee) > p11client.MaxAAD {
 			return invalid("the label of OAEP is too long")
 		}
 	case p11client.AESGCM, p11client.AESCBC:

@@ -132,7 +132,7 @@ func TestModule(t *testing.T) {
 		{"session objects", testSessionObjects}, {"freeze", testFreeze}, {"refusals", testRefusals}, {"failures", testFailures},
 		{"restart", testRestart}, {"many", testMany}, {"saved state", testSavedState}, {"large calls", testLargeCalls},
 		{"slots", testSlots}, {"ciphers", testCiphers}, {"secret keys", testSecretKeys}, {"templates", testTemplates}, {"offered", testOffered},
-		{"unmet", testUnmet}, {"set attributes", testSetAttributes},
+		{"unmet", testUnmet}, {"set attributes", testSetAttributes}, {"large messages", testLargeMessages},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := program{T: t, Ctx: pkcs11.New(library), agent: newAgent(t)}

@@ -169,6 +169,17 @@ func (op *operation) hasher() (hash.Hash, error) {
 	return h, nil
 }
 
+// inputLimit returns how much input a mechanism that does not hash can take.
+func (op *operation) inputLimit() int {
+	switch a := algorithms[op.Mechanism]; {
+	case a.secret():
+		return p11client.MaxSecret
+	case a.scheme == p11client.MLDSA || a.scheme == p11client.EdDSA:
+		return p11client.MaxMessage
+	}
+	return p11client.MaxDigest
+}
+
 // add appends input. After the last part, op.Input holds the data to apply the key to, or the digest.
 func (op *operation) add(data []byte, last bool) error {
 	h, err := op.hasher()
@@ -178,21 +189,20 @@ func (op *operation) add(data []byte, last bool) error {
 
 	op.Updated = true
 	if h == nil {
-		limit := p11client.MaxMessage
-		if algorithms[op.Mechanism].secret() {
-			limit = p11client.MaxSecret
-		}
 		// The limit does not apply to the last part of a verification with a public key: that input is neither stored nor sent to a node.
-		if op.Input = slices.Concat(op.Input, data); len(op.Input) > limit && (op.Public == nil || op.Kind != verifying || !last) {
+		unlimited := op.Public != nil && op.Kind == verifying && last
+		if limit := op.inputLimit(); len(op.Input)+len(data) > limit && !unlimited {
 			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "this mechanism takes at most %d bytes", limit)
 		}
+		op.Input = slices.Concat(op.Input, data)
 		return nil
 	}
 
 	if op.Unhashed {
-		if op.Message = slices.Concat(op.Message, data); len(op.Message) > p11client.MaxMessage {
+		if len(op.Message)+len(data) > p11client.MaxMessage {
 			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "the key allows only a mechanism that hashes, so it signs at most %d bytes", p11client.MaxMessage)
 		}
+		op.Message = slices.Concat(op.Message, data)
 	}
 
 	h.Write(data)
@@ -273,7 +283,7 @@ func (c *call) finish(op *operation) error {
 	query := second.number != 0
 	if query || (room < uint64(op.Size) && op.Kind != decrypting) {
 		c.results = []field{{number: uint64(op.Size)}}
-		c.reusable = query
+		c.reusable = query && len(c.operation) <= p11client.MaxDigest // the module would keep a copy of the record
 		return nil
 	}
 

@@ -43,7 +43,7 @@ func (x *exchange) write(c *conn, now time.Time) {
 	x.certificate = c.certificate
 	x.sent = now
 
-	c.SetWriteDeadline(now.Add(sendTimeout))
+	c.SetWriteDeadline(now.Add(sendTimeout + time.Duration(len(x.frame)/slowestLink)*time.Second))
 	if _, err := c.Write(x.frame); err != nil {
 		// NetworkCause replaces a timeout by another error. roundTrip resumes after a timeout, which works only for reading.
 		x.err = NetworkCause(err)

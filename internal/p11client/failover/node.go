@@ -21,6 +21,7 @@ const (
 	maxRequests = 64 // in flight to one node; also limits its connections
 	dialTimeout = 3 * time.Second
 	sendTimeout = 2 * time.Second
+	slowestLink = 1 << 20                   // bytes a second; a large request gets that much more time
 	maxIdleTime = p11client.IdleTimeout / 2 // so that a pooled connection is replaced before the node closes it
 )
 

@@ -81,7 +81,9 @@ func (q query[Q, R]) send(ctx context.Context) (reply R, winner exchange, err er
 	select {
 	case n.inFlight <- struct{}{}:
 		a.hasPermit = true
-		c = n.takeIdle()
+		if len(a.frame) <= p11client.MaxRequest { // a larger write would block for long if the node is frozen
+			c = n.takeIdle()
+		}
 	default:
 	}
 	s.mu.Unlock()
