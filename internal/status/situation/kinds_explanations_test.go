@@ -276,7 +276,7 @@ var explanations = map[*Kind]string{
 		"HSM](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
 	programLocksKeys: "A non-extractable key has appeared on a token after the slot was created. " +
 		"Most programs create such keys if they load the HSM's own module, so the program's next key would stay on one node too. " +
-		"Connect the program through Keyferry's module, and its new keys reach every node. " +
+		"[Connect the program](../guides/connect-a-program.md) through Keyferry's module, and its new keys reach every node. " +
 		"The alert ends when the slot gets a client that may create keys, or when [the alert about these keys](#keys_not_copyable) ends.",
 	keysUnusable: "Each node that has these keys is offline, or its slot is closed or does not work, so programs that need the keys fail. " +
 		"Bring one of these nodes back, or activate or repair its slot. Otherwise, [restore the keys](key-states.md#bringing-a-key-back) on another node. " +

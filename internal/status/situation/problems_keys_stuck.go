@@ -74,7 +74,8 @@ func (v *Situation) programProblems(keys []coverage.KeyCoverage) (list []Problem
 		list = append(list, programLocksKeys.problem("", label).withLink("/new-program?slot="+url.QueryEscape(label), "Connect a program").
 			addRemedy("It will do so again with its next key, also in a rollover.").
 			addRemedy(`Connect it through Keyferry’s module, and its new keys reach every node: under Programs, "Connect a program", `+
-				`or with "keyferry clients create NAME --slot %s --on-nodes".`, text.ShellWord(label)))
+				`or with "keyferry clients create NAME --slot %s --on-nodes".`, text.ShellWord(label)).
+			addRemedy("See “Connect a program on the nodes” in the guides."))
 	}
 	return list
 }
