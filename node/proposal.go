@@ -43,6 +43,7 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 	}
 
 	facts := presets.Facts{Adopted: n.Serial != "", SyncCovered: s.GuardsTravel(), NoUses: m.Slots.UsesObstacle(actor)}
+	facts.ModeCovered = s.Covers(n.Label, "slot.set-mode")
 	if p.Domain {
 		facts.NoDomain = m.doubtOfDomain(ctx, n.Module)
 	}

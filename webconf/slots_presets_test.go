@@ -141,5 +141,8 @@ func TestSlotForm(t *testing.T) {
 	link := takeLink(t, b, a.legacy(t, "legacy").Serial) + "&for=online-ca"
 	eventually(t, "the form offers the token", func() bool { return strings.Contains(unescape(b.get("/new-slot?for=online-ca").body), link) })
 	create(b, b.get(link))
-	has("legacy", "manual manual new-ca new-ocsp ca ocsp other")
+	has("legacy", "manual automatic new-ca new-ocsp ca ocsp other")
+	if !a.State().Slots["legacy"].Seats["node1"].Kept {
+		t.Error("the token that was taken over is not in stored mode")
+	}
 }

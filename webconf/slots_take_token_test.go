@@ -58,7 +58,7 @@ func TestTakeToken(t *testing.T) {
 	b := a.loggedIn(t)
 	b.post("/hsm/reload", "module", "luna").wants(t, http.StatusNotFound)
 	form := b.get(takeLink(t, b, token.Serial))
-	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "the token shows 1 public key")
+	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "how many of the token’s keys can be copied")
 	if !checked(form, "mode", fsm.Manual) || !checked(form, "sync", fsm.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}

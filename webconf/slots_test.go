@@ -70,7 +70,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		Nav:   "/slots",
 		Form:  f,
 		Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
-			Shared: true, Travels: text, Seen: 3, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}},
+			Shared: true, Travels: text, Stored: true, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}},
 	})
 
 	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}

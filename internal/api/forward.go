@@ -13,9 +13,10 @@ const OnPrefix = "/on/"
 func forwardable() []*Operation {
 	return []*Operation{
 		ListSlots.Operation, ListLocalHSMs.Operation, PreviewSlot.Operation, GetSyncPolicy.Operation, GetUnsavedKeys.Operation, ListJobs.Operation,
-		CreateSlot.Operation, RemoveSlot.Operation, DeactivateSlot.Operation, TestSlot.Operation,
+		InspectToken.Operation, CreateSlot.Operation, RemoveSlot.Operation, DeactivateSlot.Operation, TestSlot.Operation,
 		ChangeCode.Operation, SetMode.Operation, RotateCode.Operation, TryCode.Operation, PrepareCustody.Operation, LeaveCustody.Operation,
 		CreateBackup.Operation, TestDestinations.Operation, RestartApplication.Operation,
+		GetTransportKey.Operation, ImportKey.Operation,
 	}
 }
 

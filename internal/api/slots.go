@@ -40,11 +40,19 @@ type PreviewSlotRequest struct {
 	For    string `query:"for" json:"-"`    // What the slot is for, to get a proposal: root-ca (or offline-root), online-ca, servers or escrow.
 }
 
+// InspectToken counts the keys of an existing token that Keyferry can copy, before CreateSlot takes the
+// token over. It tries the code once, records that in the audit log, and changes nothing on the token.
+// The caller's next dry run of CreateSlot also names the keys that cannot be copied.
+var InspectToken = declare[slots.Inspection](Spec{
+	Name: "InspectToken", Summary: "Count the keys of an existing token that can be copied",
+	Method: post, Path: "/new-slot/inspect", May: fsm.MayManageSlots, Reach: Network,
+}, slots.ExistingToken{Label: "LegacyCA", Serial: "453cf2bfe294c9ec", Code: []byte("example-code")})
+
 // CreateSlot gives this node a token in a slot: a new one, or the existing one that serial names.
 // Call it on each node that is to have the slot.
 //
-// The mode is "generated", "manual" or, for an existing token, "kept". Manual mode and existing
-// tokens need the code, in base64. If the request must be confirmed, the error lists the fields to set.
+// The mode is "generated", "manual" or "kept". All but a new token in generated mode need the code,
+// in base64. If the request must be confirmed, the error lists the fields to set.
 //
 // While the call runs, a job of the kind "create" shows its progress, except on a software token.
 var CreateSlot = declare[CreateSlotResponse](Spec{

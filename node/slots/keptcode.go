@@ -9,12 +9,13 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // Kept is the mode in which users know the code of a token and the node stores it too, so the slot opens after a restart and the
 // code never changes. The cluster records it as manual mode with a flag, because users have the code.
-const Kept = "kept"
+const Kept = presets.KeptMode
 
 // ModeOf returns the mode of a slot on a node as users see it.
 func ModeOf(mode string, f fsm.CodeFacts) string {

@@ -27,10 +27,13 @@ type NewSlot struct {
 	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
 	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
 	// Mode is required. It says who has the code: only the node (fsm.Generated), only users (fsm.Manual), or both ("kept", for
-	// an existing token).
+	// an existing token, or for a new one in a slot that has such a token).
 	Mode   string `json:"mode"`
-	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual mode, or the current code of an existing token
+	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual or kept mode, or the current code of an existing token
 	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
+	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
+	// show it. So one request takes over a token on its node, and extends the slot on all others.
+	OrNew bool `json:"or_new,omitempty"`
 	// Sync selects how keys are copied if this creates the slot: fsm.Automatic, fsm.OnApproval or fsm.ByHand; see UsualSync.
 	// In the API, the default is fsm.Automatic, unless a policy requires approval for that or the token already has keys. A token
 	// that comes back keeps the setting of its earlier slot.
@@ -50,6 +53,7 @@ type NewSlot struct {
 	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
 
 	reclaimed bool // see Reclaim
+	extends   bool // a new token gets the code of one that another node has taken over; see OrNew
 }
 
 // Stages of the creation of a slot that can begin in several places.
@@ -59,35 +63,39 @@ const (
 )
 
 // UsualMode returns the default mode of a new seat, given the seats of other nodes: if people have the code there, they have it here
-// too. taken says that the seat takes an existing token, which keeps its code.
+// too, and this node stores it only if all those nodes do. taken says that the seat takes an existing token, which keeps its code.
 func UsualMode(seats map[string]fsm.Seat, taken bool) string {
-	mode := fsm.Generated
+	modes := map[string]bool{}
 	for _, seat := range seats {
-		switch {
-		case seat.Mode == fsm.Shared && !taken:
-			return fsm.Shared
-		case seat.Mode != fsm.Generated:
-			mode = fsm.Manual
-		}
+		modes[ModeOf(seat.Mode, seat.CodeFacts)] = true
 	}
-	if taken {
+
+	switch {
+	case modes[fsm.Shared] && !taken:
+		return fsm.Shared
+	case modes[fsm.Shared], modes[fsm.Manual]:
+		return fsm.Manual
+	case modes[Kept]:
+		return Kept
+	case taken:
 		return fsm.Manual
 	}
-	return mode
+	return fsm.Generated
 }
 
-// checkMode refuses a mode in which no slot can be created.
-func checkMode(n NewSlot) error {
+// checkMode refuses a mode in which a slot cannot get a token.
+func checkMode(slot fsm.Slot, n NewSlot) error {
 	label := n.Label
 	mode := n.Mode
 	switch mode {
 	case fsm.Generated, fsm.Manual:
 		return nil
 	case Kept:
-		if n.Serial != "" {
+		if n.Serial != "" || HasStoredToken(slot) {
 			return nil
 		}
-		return acts.Refuse("stored mode is for tokens that exist and have an authentication code: name one by its serial number, or choose generated mode")
+		return acts.Refuse("stored mode is for tokens that exist and have an authentication code, and for further tokens of their slots: " +
+			"name one by its serial number, or choose generated mode")
 	case fsm.Shared:
 		return acts.Refuse("slot %q is shared by custodians, who cannot activate a new token yet: "+
 			"create it in manual mode, with an authentication code that you choose. "+
@@ -124,7 +132,7 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	if n.Label == identity.AdminLabel {
 		return acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
 	}
-	if err := checkMode(n); err != nil {
+	if err := checkMode(s.h.State().Slots[n.Label], n); err != nil {
 		return err
 	}
 	if err := s.checkLabelFree(n.Label); err != nil {
@@ -139,6 +147,15 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		if err := s.around.CheckModule(ctx, mod); err != nil {
 			return err
 		}
+	}
+
+	if n.OrNew {
+		if n.extends, err = s.lacksTakenToken(ctx, mod, actor, n); err != nil {
+			return err
+		}
+	}
+	if n.extends {
+		n.Serial = ""
 	}
 
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
@@ -169,6 +186,8 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	}
 
 	s.showNoSeal(ctx, mod, rec)
+	s.showExtension(ctx, n)
+	s.showInspection(ctx, rec)
 	if s.showImmediateCopy(ctx, rec) {
 		n.SendKeys = true
 	}
@@ -305,6 +324,7 @@ func (s *Slots) checkCustody(ctx context.Context, n NewSlot, same bool) error {
 
 	alone := local.Consequence{Kind: local.Access, Subject: "Node " + me, Field: "open_alone", Confirmed: n.OpenAlone}
 	switch {
+	case n.Mode == Kept && UsualMode(state.Slots[n.Label].Seats, false) == Kept && !v.Guarded(): // the other nodes store the code, too
 	case len(guards) > 0:
 		alone.Text = fmt.Sprintf("People have the authentication code of slot %s on %s. In %s mode %s would activate the slot alone after every restart. "+
 			"In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), ModeName(n.Mode), me)
@@ -334,6 +354,9 @@ func guardedOn(s *fsm.State, label, me string) (nodes []string) {
 
 // adopt puts an existing token into a slot. For generated mode, it replaces the code.
 func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot) error {
+	s.adopting.Lock()
+	defer s.adopting.Unlock()
+
 	mode := rec.Mode
 	rec.Mode = fsm.Manual // a user knows the token's code until it is changed
 	if n.reclaimed {      // the code from the backup is stored unchanged
@@ -386,7 +409,7 @@ func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatReco
 	return nil
 }
 
-// Shown counts the public keys that a token shows without a login, for a preview before it is adopted. There may be more keys.
+// Shown counts the public keys that a token shows without a login. There may be more keys.
 func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	mod, err := s.around.Module(module)
 	if err != nil {

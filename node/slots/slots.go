@@ -55,6 +55,9 @@ type (
 		unfinished []seatRecord                    // interrupted creations, whose tokens may or may not exist
 		same       map[string]coverage.KnownTokens // by slot label
 		keyCache   map[string][]string             // the fingerprints on tokens that are being adopted: see cachedKeys
+
+		inspections map[inspectionKey]Inspection // of tokens that are about to be adopted
+		adopting    sync.Mutex                   // held while a token without a seat is logged in
 	}
 
 	// A reporter sends the state of the tokens to the cluster.
@@ -106,6 +109,7 @@ func New(h *acts.Host, around Around) *Slots {
 	s := &Slots{}
 	s.h, s.sealer, s.around, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
 	s.keyCache = map[string][]string{}
+	s.inspections = map[inspectionKey]Inspection{}
 	records, err := store.All[seatRecord](h.Store, store.Seats)
 	if err != nil {
 		h.Log.Error("the slots of this node cannot be read", "error", err)
@@ -394,21 +398,22 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 
 	rec.MinCode = t.MinCode
 	rec.MaxCode = t.MaxCode
-	if n.Mode == fsm.Manual {
-		return tokens.CheckCode(n.Code, rec.MinCode, rec.MaxCode)
-	}
-	return nil
+	return n.checkNewCode(rec.MinCode, rec.MaxCode)
 }
 
 // initialize creates a token. It stores the record first, so that the node finds the token after a crash.
 func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte, domain bool) error {
 	code = bytes.Clone(code)
 	defer func() { clear(code) }()
+
+	var err error
 	if rec.Mode == fsm.Generated {
-		var err error
 		if code, err = tokens.NewCode(rec.MinCode, rec.MaxCode); err != nil {
 			return err
 		}
+	}
+	if rec.Mode != fsm.Manual {
+		rec.Mode, _ = clusterMode(rec.Mode) // a record in kept mode is a manual one with a code
 		if rec.Code, err = s.sealCode(&rec, code); err != nil {
 			return err
 		}
@@ -462,6 +467,7 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
 	delete(s.keyCache, rec.token())
+	maps.DeleteFunc(s.inspections, func(k inspectionKey, _ Inspection) bool { return k.token == rec.token() })
 	s.mu.Unlock()
 
 	s.h.Fault("slot: stored")

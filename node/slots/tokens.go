@@ -14,6 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+var errNoSuchToken = errors.New("no token with the serial number")
+
 // findExistingToken finds the existing token for a slot. The token's label need not be the slot's, since some HSMs give all tokens one
 // label; among tokens with one serial number, the label decides. The module is restarted once before a token counts as missing,
 // because only a restart makes it show tokens that other programs have created.
@@ -39,7 +41,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, actor fs
 			case errors.Is(err, hsm.NotUnique):
 				return t, acts.Refuse("no token with the serial number %s has the label %q: %w", n.Serial, n.Label, err)
 			}
-			return t, acts.Refuse("module %s has no token with the serial number %s; \"keyferry hsm\" lists its tokens", mod.Name(), n.Serial)
+			return t, acts.Refuse("module %s has %w %s; \"keyferry hsm\" lists its tokens", mod.Name(), errNoSuchToken, n.Serial)
 		}
 
 		reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,

@@ -20,11 +20,19 @@ const (
 
 // CheckCode validates a code that a user chose, before any token sees it.
 func CheckCode(code []byte, minCode, maxCode int) error {
+	if n := utf8.RuneCount(code); n < MinManual && utf8.Valid(code) {
+		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
+	}
+	return CheckGivenCode(code, minCode, maxCode)
+}
+
+// CheckGivenCode is CheckCode for a code that programs use already, so that only the token limits its length.
+func CheckGivenCode(code []byte, minCode, maxCode int) error {
+	if len(code) == 0 {
+		return acts.Refuse("enter the authentication code that the programs of the slot use")
+	}
 	if !utf8.Valid(code) {
 		return acts.Refuse("the authentication code is not valid UTF-8")
-	}
-	if n := utf8.RuneCount(code); n < MinManual {
-		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
 	}
 
 	for _, r := range string(code) {

@@ -22,6 +22,7 @@ func slotRoutes() []route {
 	return []route{
 		handle(api.ListSlots, listSlots),
 		handle(api.PreviewSlot, previewSlot),
+		handle(api.InspectToken, inspectToken),
 		handle(api.CreateSlot, createSlot),
 		handle(api.GetSlotLosses, getSlotLosses),
 		handle(api.RemoveSlot, removeSlot),
@@ -85,6 +86,13 @@ func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
 	proposal, err := c.m.ProposeSlot(c.ctx, c.actor, q.For, n)
 	back.Proposal = &proposal
 	return back, err
+}
+
+func inspectToken(c *call, t slots.ExistingToken) (slots.Inspection, error) {
+	if err := c.authorize(fsm.MayManageSlots, strings.TrimSpace(t.Label)); err != nil {
+		return slots.Inspection{}, err
+	}
+	return c.m.Slots.Inspect(c.ctx, c.actor, t)
 }
 
 func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {

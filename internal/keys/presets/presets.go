@@ -16,6 +16,9 @@ const (
 	Escrow   = "escrow"
 )
 
+// KeptMode is the authentication mode in which a token keeps the code that people know, and the node stores it.
+const KeptMode = "kept"
+
 // A Preset is one thing that a slot can be for.
 type Preset struct {
 	Name, Title, About string
@@ -86,6 +89,7 @@ func Of(slot fsm.Slot) string {
 // Facts limit what can be proposed.
 type Facts struct {
 	Adopted     bool   // the token exists, and programs may depend on its code and keys
+	ModeCovered bool   // a policy requires approval before a node stores a code that people know
 	SyncCovered bool   // a policy requires approval to copy keys over the network
 	NoDomain    string // why a key domain is not known to work
 	NoUses      string // why the purposes cannot be set now
@@ -95,14 +99,10 @@ type Facts struct {
 func (p Preset) Propose(f Facts) Proposal {
 	s := p.Proposal
 	if f.Adopted {
-		s.Mode = fsm.Manual
-		s.Sync = fsm.ByHand
-		f.NoDomain = "an existing token gets one afterwards, with its SO PIN"
-		s.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool {
-			return !slices.Contains(p.Uses, use) && !slices.Contains(fsm.KeyKinds(), use)
-		})
-		s.Notes = append(s.Notes, "By default, the token keeps its authentication code, and its keys stay usable and on this node.")
-	} else if f.SyncCovered {
+		s = s.forExistingToken(f)
+		f.NoDomain = "an existing token gets one afterwards, with its SO PIN, but tokens that other nodes have created before then never can"
+	}
+	if f.SyncCovered {
 		s.Sync = fsm.ByHand
 		s.Notes = append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
 	}
@@ -116,4 +116,22 @@ func (p Preset) Propose(f Facts) Proposal {
 		s.Notes = append(s.Notes, "The allowed purposes must be set afterwards: "+f.NoUses+".")
 	}
 	return s
+}
+
+// forExistingToken changes what would stop the programs of a token: it keeps its code, and all its keys stay usable.
+func (p Proposal) forExistingToken(f Facts) Proposal {
+	allowed := p.Uses
+	p.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool {
+		return !slices.Contains(allowed, use) && !slices.Contains(fsm.KeyKinds(), use)
+	})
+
+	switch {
+	case p.Mode != fsm.Generated:
+	case f.ModeCovered:
+		p.Mode = fsm.Manual
+		p.Notes = append(p.Notes, "A policy requires approval before a node stores the authentication code: request stored mode afterwards.")
+	default:
+		p.Mode = KeptMode
+	}
+	return p
 }

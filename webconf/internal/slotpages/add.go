@@ -13,7 +13,6 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -41,8 +40,11 @@ type SlotOffer struct {
 // Field returns the suffix of the slot's fields. Labels can contain anything.
 func (o SlotOffer) Field() string { return hex.EncodeToString([]byte(o.Slot)) }
 
-// Manual reports whether the user chooses the authentication code.
-func (o SlotOffer) Manual() bool { return o.Mode == fsm.Manual }
+// AsksForCode reports whether the user enters the authentication code.
+func (o SlotOffer) AsksForCode() bool { return o.Mode != fsm.Generated }
+
+// ModeName names the mode of the new token.
+func (o SlotOffer) ModeName() string { return slots.ModeName(o.Mode) }
 
 // newSlotOffer proposes the mode and module that the other nodes use. modules are those of this node, and back is what the cluster remembers
 // of a token that this node had in the slot.
@@ -79,6 +81,9 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 			"Until they have replaced it, it alone activates this token.")
 	}
 
+	if o.Mode == slots.Kept {
+		o.Notes = append(o.Notes, "Enter the authentication code that the programs of this slot use.")
+	}
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
 	}
@@ -196,13 +201,13 @@ func addSlots(c *base.Call) error {
 
 func (o SlotOffer) checkCode(c *base.Call, f *base.Form) {
 	code := "code-" + o.Field()
-	if !o.Manual() {
+	if !o.AsksForCode() {
 		if f.Secret(code) != "" { // the node must not store a code where the user expects to have it
 			f.Fail("", "Slot %s is no longer in manual mode. Check the list, and send it again.", o.Slot)
 		}
 		return
 	}
-	if err := node.CheckCode(f.Code(code)); err != nil {
+	if err := slots.CheckNewCode(o.Mode, f.Code(code)); err != nil {
 		f.Fail(code, "Slot %s: %s", o.Slot, words.Sentence(err.Error()))
 	}
 	c.CheckNewCode(f, code, "again-"+o.Field(), "authentication code of "+o.Slot)

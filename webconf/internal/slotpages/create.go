@@ -1,6 +1,7 @@
 package slotpages
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/presets"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -29,6 +29,7 @@ type SlotFormView struct {
 	Serial  string              // of an existing token
 	Module  string              // the module of that token
 	Guards  situation.SomeNodes // the nodes on which people, not the node, have the code of the slot with this label
+	Stored  bool                // a node stores the code that the slot's programs use, so a new token can get that code
 	Shared  bool                // custodians share the code on one of those nodes
 	Travels string              // how the slot's keys are synchronized, in words; empty for a new slot
 	Return  slots.Return        // the remembered settings of a returning token
@@ -47,7 +48,6 @@ type SlotFormView struct {
 	Hardware  bool   // the module has passed the test for key domains, and is not software
 
 	// Of a token that is taken over.
-	Seen  int    // keys that it shows without a login; it may have more
 	Fixed bool   // only the HSM's own tools can change its code
 	Named string // the kind of name with which its code begins; see hsm.CodeNames
 	Form  string // what codes of this HSM look like, where that is special
@@ -76,8 +76,8 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Serial: f.Text("serial")}
 	var nodes base.NodeChoice
-	if n.Serial == "" && c.QueryParam("serial") == "" && !actsHere(c) { // an existing token is on one node, so no others are offered
-		nodes = c.ChooseNodes("slot", func(node string) base.NodeOffer { return OfferNewSlot(s, n.Label, node) })
+	if offersNodes(c, n) {
+		nodes = c.ChooseNodes("slot", func(node string) base.NodeOffer { return offerNode(s, n, f.Text("for"), node) })
 	} else if len(s.State.Nodes) > 1 {
 		title += " on " + s.Node
 	}
@@ -111,7 +111,6 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 
 	if v.Serial != "" {
 		title = "Take over token"
-		v.Seen = c.Member.Slots.Shown(ctx, v.Module, v.Serial)
 		v.Fixed = c.Member.Slots.FixedCodes(ctx, v.Module)
 		v.Form = c.Member.Slots.CodeForm(ctx, v.Module)
 		if v.Named = c.Member.Slots.Named(v.Module); v.Named != "" { // the separate fields for name and password explain the form of the code
@@ -120,6 +119,31 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 	}
 
 	return c.Show(base.Page{Name: "newslot", Title: title, Nav: "/slots", Form: f, Data: v})
+}
+
+// offersNodes reports whether the form can act on other nodes. An existing token that joins a slot concerns only its own node.
+func offersNodes(c *base.Call, n slots.NewSlot) bool {
+	if actsHere(c) {
+		return false
+	}
+	if n.Serial == "" {
+		return c.QueryParam("serial") == "" // otherwise the token comes back with the code that the node has stored
+	}
+
+	_, resumed := c.ResumedRun()
+	return resumed || c.Member.State().Labeled(n.Label).Label == ""
+}
+
+// offerNode is OfferNewSlot for any form. The keys of an existing token go to other nodes by default only if a preset says so.
+func offerNode(s *situation.Situation, n slots.NewSlot, preset, node string) base.NodeOffer {
+	offer := OfferNewSlot(s, n.Label, node)
+	switch {
+	case n.Serial == "" || !offer.Selected:
+		return offer
+	case node == s.Node:
+		return base.NodeOffer{Selected: true, Note: "has the token"}
+	}
+	return base.NodeOffer{Selected: preset != "", Note: "gets a new token, unless it sees this one"}
 }
 
 // OfferNewSlot returns how the form for a new slot offers a node.
@@ -131,7 +155,7 @@ func OfferNewSlot(s *situation.Situation, label, node string) base.NodeOffer {
 }
 
 // NewSlotFormView proposes the mode that the other nodes have, if the slot exists. An adopted token keeps its code and keys unless the
-// user chooses otherwise. A returning token gets its former mode.
+// user or a preset chooses otherwise. A returning token gets its former mode.
 func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice, modules []string, back slots.Return) SlotFormView {
 	label := f.Text("label")
 	taken := f.Text("serial") != ""
@@ -140,6 +164,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	v := SlotFormView{Nodes: nodes, Serial: f.Text("serial"), Module: cmp.Or(f.Text("module"), back.Module),
 		Return: back,
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
+		Stored: slots.HasStoredToken(slot),
 		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
 
 	// The mode is proposed as for this node. But if one of the lost tokens needed people to activate it, it is proposed as for that token's
@@ -226,6 +251,9 @@ func (v SlotFormView) Proposes() bool { return v.For.Name != "" && v.Travels == 
 // ModeChoices returns the modes of a new token, or of one that is taken over.
 func (v SlotFormView) ModeChoices(f *base.Form) []modeChoice {
 	list := []modeChoice{{Mode: fsm.Generated}, {Mode: fsm.Manual}}
+	if v.Stored {
+		list = append(list, modeChoice{Mode: slots.Kept, Note: "with the authentication code that the slot’s programs use"})
+	}
 	if v.Serial != "" {
 		const stays = "the authentication code stays"
 		generated := modeChoice{Mode: fsm.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
@@ -273,9 +301,10 @@ func newSlot(c *base.Call) error {
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
 	}
 
-	if n.Serial == "" && n.Mode == fsm.Manual {
+	n.OrNew = n.Serial != "" && len(c.Review.Nodes) > 0
+	if n.Serial == "" && (n.Mode == fsm.Manual || n.Mode == slots.Kept) {
 		n.Code = f.Code("code")
-		if err := node.CheckCode(n.Code); err != nil {
+		if err := slots.CheckNewCode(n.Mode, n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
 		}
 		c.CheckNewCode(f, "code", "again", "authentication code")
@@ -286,6 +315,10 @@ func newSlot(c *base.Call) error {
 	}
 	if !f.OK() {
 		return showNewSlot(c, f)
+	}
+
+	if err := inspectToken(c, n); err != nil {
+		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
 	}
 
 	job, err := createOrDetach(c, n)
@@ -300,6 +333,19 @@ func newSlot(c *base.Call) error {
 		c.Warn("Slot " + n.Label + " keeps its earlier allowed purposes.")
 	}
 	return c.Done(afterNewSlot(f.Text("for"), n), newSlotNote(c, n))
+}
+
+// inspectToken has the keys of an existing token counted, if a review follows that can show the count.
+func inspectToken(c *base.Call, n slots.NewSlot) error {
+	firstReview := c.Review.Wanted && c.Review.Seen == ""
+	if !firstReview || n.Serial == "" || len(n.Code) == 0 {
+		return nil
+	}
+
+	c.ExtendDeadline(base.UploadTime)
+	token := slots.ExistingToken{Label: n.Label, Module: n.Module, Serial: n.Serial, Code: bytes.Clone(n.Code), OrNew: n.OrNew}
+	_, err := c.Member.Slots.Inspect(c.Request().Context(), c.Actor, token)
+	return err
 }
 
 // newSlotNote describes the result of creating a slot, and the next step.

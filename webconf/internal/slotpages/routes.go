@@ -23,7 +23,7 @@ func slotRoutes() []base.Route {
 
 		base.Get("/new-slot", fsm.MayManageSlots, newSlotPage).Forwardable(), // not below /slots/, where it could be a label
 		base.Post("/new-slot", fsm.MayManageSlots, newSlot).
-			Selectable("Create slot", "for", "label", "module", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys").
+			Selectable("Create slot", "for", "label", "module", "serial", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys").
 			Lengthy("slot.create"),
 		base.Get("/add-slots", fsm.MayManageSlots, addSlotsPage).Forwardable(),
 		base.Post("/add-slots", fsm.MayManageSlots, addSlots).Forwardable().

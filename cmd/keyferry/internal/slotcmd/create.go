@@ -45,6 +45,7 @@ func slotCreate(a *base.App) *cobra.Command {
 			}
 
 			n.Label = strings.TrimSpace(args[0])
+			n.OrNew = n.Serial != "" && c.Flags().Changed("node")
 			n.Uses = base.SplitList(uses)
 			if c.Flags().Changed("allow") && len(n.Uses) == 0 {
 				return base.UsageError("--allow is empty: name at least one purpose")
@@ -88,16 +89,21 @@ If a setting of --for is not possible, such as a key domain without a recovery c
 so, and creates the slot without it. A key domain is final, and a token that Keyferry creates without
 one cannot get one later.
 
+--serial takes over an existing token with its keys. The review, also that of --dry-run, says how many
+of them can be copied; for that, the command tries the token's code once. With --for, the token keeps
+its code: it gets stored mode instead of generated mode. With --node, each other node that does not
+see this token gets a new one with the same code.
+
 --mode says who has the token's authentication code (user PIN):
   generated  the node creates the code and stores it encrypted. The slot becomes active automatically
              after a restart. A thief of the machine may be able to use the keys.
   manual     people choose the code, and it is not stored. After a restart the slot stays closed
              until it is entered.
-  stored     with --serial: the token keeps the code that people know, and the node stores it
-             encrypted. The slot becomes active automatically after a restart.
-The default is generated, or manual if people have the code on another node. If custodians share it
-there, give --mode manual, and then set the custodians again. By default, an existing token keeps
-its code (manual). After a restore, the token gets the mode and module of the lost one.
+  stored     for an existing token, and further tokens of its slot: they have the code that programs
+             use, and the node stores it encrypted. The slot becomes active automatically after a restart.
+The default is generated, or the mode of the other nodes if people have the code there. If custodians
+share it, give --mode manual, and then set the custodians again. By default, an existing token keeps
+its code. After a restore, the token gets the mode and module of the lost one.
 
 A token that was removed from a slot comes back with its mode and security level, and with the allowed
 purposes, accounts and synchronization of that slot. If the token was in generated mode, the node still
@@ -106,10 +112,10 @@ has its code: create the slot under its earlier name, without --serial.
 --sync says how keys of a new slot get to the other nodes:
   automatic  automatically (default)
   approval   after release by a person
-  files      in package files (default for an existing token with keys)
+  files      in package files (default for an existing token with keys, without --for)
 Change it later with "keyferry slots sync".
 
-In manual mode, and with --serial, the command asks for the code. You have to confirm, on the
+In manual and stored mode, and with --serial, the command asks for the code. You have to confirm, on the
 terminal or with a flag, what would lock out programs, let this node alone activate a slot whose
 code people have elsewhere, or send the keys of an existing token to other nodes.`
 }
@@ -168,6 +174,10 @@ func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.Create
 		return v, err
 	}
 
+	if err := inspectToken(ctx, a, n); err != nil {
+		return v, err
+	}
+
 	fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
 	v, err = base.SendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
 		defer a.ShowJob(ctx, "create", n.Label)()
@@ -185,10 +195,25 @@ func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.Create
 			row("Other programs", v.Unnoticed)
 		}
 	})
-	if err != nil || n.Serial == "" {
+	if err != nil || n.Serial == "" || (n.OrNew && v.Serial != n.Serial) {
 		return v, err
 	}
 	return v, printSyncMode(ctx, a, n.Label)
+}
+
+// inspectToken has the keys of an existing token counted, if a review follows that can show the count.
+func inspectToken(ctx context.Context, a *base.App, n slots.NewSlot) error {
+	reviewed := a.Review.Ask || a.Review.DryRun
+	if !reviewed || n.Serial == "" || len(n.Code) == 0 {
+		return nil
+	}
+
+	// This call prepares the review, so it does not use the client that reviews.
+	_, err := api.InspectToken.Call(ctx, a.Node, slots.ExistingToken{Label: n.Label, Module: n.Module, Serial: n.Serial, Code: n.Code, OrNew: n.OrNew})
+	if err != nil && err.Error() == api.NoOperation { // the node is not upgraded yet
+		return nil
+	}
+	return err
 }
 
 // ensureSlot creates a slot. With --node or --if-not-exists, it does not if the node has it as requested, so that the command can be repeated.
@@ -289,6 +314,12 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode:
 	case n.Serial != "":
 		code, err := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
+		if err != nil {
+			return err
+		}
+		n.Code = code
+	case n.Mode == slots.Kept:
+		code, err := a.NewCode(storedCodePrompt(n.Label))
 		if err != nil {
 			return err
 		}

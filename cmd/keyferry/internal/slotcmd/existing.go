@@ -34,7 +34,7 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 	}
 
 	slot := list.Slots[i]
-	if p, known := presets.Named(preset); known && n.Serial == "" {
+	if p, known := presets.Named(preset); known && n.Serial == "" && !v.Kept { // a takeover turns the preset's mode into stored mode
 		n.Mode = cmp.Or(n.Mode, p.Mode)
 	}
 
@@ -44,13 +44,17 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 			code, _ := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
 			clear(code)
 		}
+	case n.Mode == slots.Kept:
+		e.Input = a.Skipping(storedCodePrompt(n.Label))
 	case n.Mode == fsm.Manual:
 		e.Input = a.Skipping("Authentication code of slot " + n.Label)
 	}
 
 	base.CompareGiven(e, "--mode", slots.ModeName(slots.ModeOf(v.Mode, v.CodeFacts)), slots.ModeName(n.Mode))
 	base.CompareGiven(e, "--module", v.Module, n.Module)
-	base.CompareGiven(e, "--serial", v.Serial, n.Serial)
+	if !n.OrNew || !hasToken(slot, n.Serial) { // otherwise the token is that of another node
+		base.CompareGiven(e, "--serial", v.Serial, n.Serial)
+	}
 	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, fsm.ByHand)), syncFlag(n.Sync))
 	base.CompareGiven(e, "--domain", slot.Domain.ID != "", n.Domain)
 	if len(n.Uses) > 0 {
@@ -64,6 +68,16 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 		e.Note = "It is not active."
 	}
 	return e, nil
+}
+
+// hasToken reports whether some node has the token with a serial number in a slot.
+func hasToken(slot fsm.Slot, serial string) bool {
+	for _, seat := range slot.Seats {
+		if seat.Serial == serial {
+			return true
+		}
+	}
+	return false
 }
 
 // syncFlag returns the value of --sync for a synchronization mode.

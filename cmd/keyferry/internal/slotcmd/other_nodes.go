@@ -47,7 +47,8 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 	}
 
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(args) == 0 || given("node") || given("serial") { // a serial number names a token of this node
+		onlyHere := given("serial") && !given("for") // a serial number names a token of this node, but a preset is for all nodes
+		if len(args) == 0 || given("node") || onlyHere {
 			return run(c, args)
 		}
 

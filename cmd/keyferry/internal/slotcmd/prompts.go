@@ -8,6 +8,11 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 )
 
+// storedCodePrompt asks for the code of a new token in stored mode.
+func storedCodePrompt(label string) string {
+	return "Authentication code that the programs of slot " + label + " use"
+}
+
 // promptCurrentCode prompts for the current code of a slot's token.
 func promptCurrentCode(ctx context.Context, a *base.App, prompt, label string) ([]byte, error) {
 	return promptNamedCode(a, prompt, func() (string, error) {
