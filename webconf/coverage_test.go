@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -45,6 +46,16 @@ func keyPages(v *situation.Situation, text string) []base.Page {
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
 		view := keypages.NewKeyView(waitingFor(v, d), d)
 		view.Unmet = fsm.Unmet{Client: text, Attributes: []string{fsm.NotExtractable, text}, Sealable: true, Promised: true}
+		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
+	}
+
+	for _, r := range []issuing.Remedies{
+		{WithoutSlot: []string{"node3"}, ImportOn: "node2", NewLabel: text},
+		{NoImport: text, Certified: true, Root: true, Successor: &issuing.Successor{Label: text, Fingerprint: k.Key.Fingerprint}},
+	} {
+		view := keypages.NewKeyView(v, stuck)
+		view.Remedies = &r
+		view.Holder = "node1"
 		list = append(list, base.Page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: view})
 	}
 	return list

@@ -65,7 +65,7 @@ func TestAcceptKeys(t *testing.T) {
 	second := one("stays-2")
 	path := paths.Key("ca", first.Key.Fingerprint)
 	shown := alice.get(path)
-	shown.wants(t, http.StatusOK, "Keyferry cannot copy this key from node1", "Accept that it stays")
+	shown.wants(t, http.StatusOK, "Keyferry cannot copy this key from node1", "Adopt a clone", "Or accept it")
 	if strings.Contains(shown.body, "Create package") {
 		t.Error("the page offers a package with a key that cannot travel")
 	}

@@ -44,8 +44,8 @@ type CreateCSRResponse struct {
 }
 
 // A CertificateOrder says which certificate a key is to get. In a renewal, a part of the subject that
-// is absent stays as it is, and one that is empty is removed. The issuer_key may also be a label or an
-// ID, and issuer_slot is by default the slot of the key.
+// is absent stays as it is, and one that is empty is removed. The issuer_key and like may also be a label
+// or an ID, and issuer_slot is by default the slot of the key.
 type CertificateOrder struct {
 	KeyRef
 	issuing.Order

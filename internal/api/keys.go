@@ -32,6 +32,8 @@ type GetKeyResponse struct {
 	Exported []fsm.Exported `json:"exported,omitempty"` // The recipients that have the key by an export, or may have it.
 
 	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.
+
+	Remedies *issuing.Remedies `json:"remedies,omitempty"` // Set if no node can copy the key: the ways to bring it to other nodes.
 }
 
 // GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in
@@ -86,6 +88,9 @@ type GetTransportKeyResponse struct {
 // ImportKey stores a private key on this node's token. The caller wraps it for the key from
 // GetTransportKey, as "keyferry keys import" does, so the node never has it in plaintext. The
 // binary values of the example are placeholders.
+//
+// If the slot has the key but no node can copy it, send it to the node that GetKey names in
+// remedies.import_on. It gets the label, ID and purpose that it has in the slot.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
 	Method: post, Path: "/slots/:slot/keys/import", May: fsm.MayManageKeys, Reach: Network,

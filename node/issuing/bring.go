@@ -58,8 +58,8 @@ func (i *Issuing) receiver(ctx context.Context, slot string) (tokens.TransportKe
 	return keys[at], nil
 }
 
-// key validates b and returns the key to create on the token.
-func (b BroughtKey) key() (hsm.Key, error) {
+// key validates b and returns the key to create on the token. An original gets its names later, from its slot.
+func (b BroughtKey) key(original bool) (hsm.Key, error) {
 	public, err := pubkey.Parse(b.Public)
 	if err != nil || public.Type == pubkey.X25519 {
 		return hsm.Key{}, invalid("only RSA, EC, Ed25519 and ML-DSA keys can be imported")
@@ -72,7 +72,7 @@ func (b BroughtKey) key() (hsm.Key, error) {
 	}
 
 	id, err := b.checkNames()
-	if err != nil {
+	if err != nil && !original {
 		return hsm.Key{}, err
 	}
 
@@ -133,9 +133,11 @@ func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
 	return i.h.State().Review(ctx, act.Begin(fsm.NewID()), act.Actor)
 }
 
-// Bring imports a private key from a file into this node's token, which verifies it against the announced public key.
+// Bring imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
+// the key but cannot copy it, the file is its original, and needs no label: see original.go.
 func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b BroughtKey) (Created, error) {
-	key, err := b.key()
+	_, original := i.originalOf(slot, b.Public)
+	key, err := b.key(original)
 	if err != nil {
 		return Created{}, err
 	}
@@ -157,6 +159,18 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return Created{}, err
 	}
 
+	held, original := i.originalOf(slot, key.Public)
+	if original {
+		if key, err = i.asOriginal(slot, held, key, n); err != nil {
+			return Created{}, err
+		}
+		n.Label = held.Label
+		n.Kind = "" // the key keeps its purpose
+		what = i.h.State().KeyKind(slot, held.Fingerprint)
+	} else if _, err := n.checkNames(); err != nil { // it may have been an original a moment ago
+		return Created{}, err
+	}
+
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return Created{}, err
@@ -164,7 +178,7 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if n.ID == "" {
+	if n.ID == "" && !original {
 		if key.ID, err = i.defaultID(ctx, token, slot, n.Label); err != nil {
 			return Created{}, err
 		}
@@ -172,6 +186,9 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 	}
 
 	made := i.created(slot, key)
+	if original {
+		made.Label = held.Label // the key may have only the label of its certificate
+	}
 	made.Limit = deriveWarning(made.Type, n.Decrypt)
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {

@@ -114,12 +114,17 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if err := h.checkCanStore(); err != nil {
 		return h, nil, err
 	}
+	if h, err = h.withPredecessor(ctx, o.Like); err != nil {
+		return h, nil, err
+	}
 	if o.SelfSigned && o.IssuerKey != "" {
 		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
 	}
 
 	// The key signs itself on request, or if no issuer is named and it has either no certificate or a self-signed one.
-	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || (o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned()))}
+	model := h.model()
+	wasRoot := len(model.chain) == 0 || model.chain[0].SelfSigned()
+	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || (o.IssuerKey == "" && wasRoot)}
 	pathLength := 0
 	if d.self {
 		pathLength = NoLimit
@@ -144,7 +149,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	}
 
 	if !d.self && o.IssuerKey == "" {
-		d.signingKey, err = i.earlierIssuer(ctx, actor, h)
+		d.signingKey, err = i.earlierIssuer(ctx, actor, model)
 	} else if !d.self {
 		d.signingKey, err = i.caKey(ctx, actor, o.IssuerSlot, o.IssuerKey)
 	}
@@ -161,6 +166,9 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 
 	if err := d.chooseSerial(o.Serial, h.allCertificates()); err != nil {
 		return h, nil, err
+	}
+	if h.predecessor != nil && o.Days == 0 {
+		o.Days = min(maxDays, wantedBy(model.chain[0]).Days)
 	}
 	if err := d.complete(o.Wanted, i.h.Now()); err != nil {
 		return h, nil, err
@@ -235,6 +243,10 @@ func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
+		return nil, err
+	}
+
+	if h, err = h.withPredecessor(ctx, w.Like); err != nil {
 		return nil, err
 	}
 

@@ -289,6 +289,10 @@ func (i *Issuing) checkNamesFree(ctx context.Context, token *hsm.Token, slot str
 		return err
 	}
 
+	if _, original := i.originalOf(slot, public); original {
+		return i.checkOriginalNames(objects, spec, public)
+	}
+
 	for _, k := range objects.Keys {
 		if err := taken(i.h.Name(), k.Label, hex.EncodeToString(k.ID)); err != nil {
 			return err

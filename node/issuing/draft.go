@@ -27,8 +27,9 @@ type draft struct {
 	signer     crypto.Signer
 
 	days       int
-	capped     bool // it ends with its issuer, before those days are over
-	keptSerial bool // the renewal keeps the serial number of old
+	end        time.Time // if set, it ends then instead
+	capped     bool      // it ends with its issuer, before those days are over
+	keptSerial bool      // the renewal keeps the serial number of old
 
 	notes, warnings []string
 	record          acts.Act // the act that will sign it; the method act adds the description of the certificate
@@ -55,6 +56,9 @@ func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate,
 		old = h.chain[0]
 		c = old.Successor()
 		was = useOf(old)
+	} else if h.predecessor != nil {
+		c = forNewKey(h.predecessor.chain[0], h.key.Public)
+		was = useOf(c)
 	}
 
 	if err := w.edit(c, was, pathLength); err != nil {
@@ -65,6 +69,7 @@ func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate,
 	hosts := certs.Hosts.Get(c.Extensions)
 	switch {
 	case old != nil && bytes.Equal(c.Subject, old.Subject):
+	case h.predecessor != nil && bytes.Equal(c.Subject, h.predecessor.chain[0].Subject):
 	case useOf(c) == ForTLS && len(hosts) > 0 && name == "":
 		c.Subject = c.Subject.With(certs.CommonName, clipped(hosts[0], maxCommonName))
 	case name == "" && (old == nil || old.Subject.CommonName() != "" || c.Subject.Empty()):
@@ -121,6 +126,9 @@ func (d *draft) complete(w Wanted, now time.Time) (err error) {
 	now = now.UTC().Truncate(time.Second)
 	c.NotBefore = now.Add(-backdate)
 	c.NotAfter = slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), certs.NoEnd}, time.Time.Compare)
+	if !d.end.IsZero() {
+		c.NotAfter = d.end
+	}
 	if !d.keptSerial {
 		c.Serial = identity.SerialNumber()
 	}

@@ -34,6 +34,7 @@ type tokenKey struct {
 	label   string               // the former label of a removed certificate that is being put back
 
 	placeholder *certs.Certificate // set only if the key has no real certificate, and so no chain
+	predecessor *tokenKey          // in a rollover, the key from whose certificate its first one starts
 }
 
 // find looks a key up on this node's token, by its fingerprint.

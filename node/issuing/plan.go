@@ -118,7 +118,7 @@ func (d *draft) plan() Plan {
 	c := d.cert
 	validity := acts.Plural(d.days, "day") + " from signing"
 	serial := "new and random"
-	if d.capped || c.NotAfter.Equal(certs.NoEnd) {
+	if d.capped || !d.end.IsZero() || c.NotAfter.Equal(certs.NoEnd) {
 		validity = "until " + formatMinute(c.NotAfter)
 	}
 	if d.keptSerial {

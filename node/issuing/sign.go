@@ -19,13 +19,17 @@ import (
 // A Signing says what to issue for the request of another machine. The request's key, subject and key identifier are taken as
 // they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts without Copy.
 type Signing struct {
-	Request []byte   `json:"request"`                     // the PKCS #10 request, in PEM or DER
+	Request []byte   `json:"request"`                     // the PKCS #10 request, in PEM or DER; empty with Link
 	Use     string   `json:"use,omitempty"`               // ForCA, ForTLS, ForOCSP or ForCode; by default the request decides
 	Hosts   []string `json:"alternative_names,omitempty"` // host names, IP addresses and e-mail addresses; by default those of the request
 	Days    int      `json:"days,omitempty"`              // validity, up to 14600; by default 7300 for ForCA, 397 for ForTLS, 365 for ForOCSP, 1095 for ForCode
 	Terms
 	Copy    bool   `json:"copy_extensions,omitempty"` // start from all extensions of the request, as for the renewal of another CA
 	Planned string `json:"planned,omitempty"`         // the digest from a preview, so that nothing else is signed
+
+	// Link is the fingerprint of the other key of the same CA, in the same slot. In place of a request, that key gets a link certificate with
+	// the contents of its current one. By default, it is valid until the certificate of either key ends.
+	Link string `json:"link,omitempty"`
 }
 
 // Signed is the certificate for a request.
@@ -99,7 +103,7 @@ func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, finger
 		return Signed{}, err
 	}
 
-	if s.Use == "" && d.cert.IsCA() {
+	if s.Use == "" && s.Link == "" && d.cert.IsCA() {
 		local.Show(ctx, local.Consequence{Kind: local.Access, Subject: d.cert.Subject.String(), Text: becomesCA})
 	}
 
@@ -122,6 +126,10 @@ func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, finger
 }
 
 func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (*draft, error) {
+	if s.Link != "" {
+		return i.draftLink(ctx, actor, slot, fingerprint, s)
+	}
+
 	r, _, err := readRequest(s.Request)
 	if err != nil {
 		return nil, err

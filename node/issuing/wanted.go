@@ -24,6 +24,9 @@ type Wanted struct {
 	// Days is the validity, up to 14600 days. By default a renewal keeps it; otherwise it is 7300 for ForCA, 397 for ForTLS, 365
 	// for ForOCSP and 1095 for ForCode. A certificate ends no later than its issuer.
 	Days int `json:"days,omitempty"`
+	// Like is the fingerprint of another key of the slot, for a rollover. The first certificate or request then starts from the
+	// certificate of that key, as a renewal would: it has the same subject, extensions, number of days and issuer.
+	Like string `json:"like,omitempty"`
 	Terms
 }
 

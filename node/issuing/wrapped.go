@@ -115,7 +115,7 @@ func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err er
 	if parsed, err := pubkey.Parse(public.DER); err == nil { // a fingerprint needs the usual encoding
 		b.Public = parsed.DER()
 	}
-	w.key, err = b.key()
+	w.key, err = b.key(false)
 	return w, err
 }
 

@@ -41,7 +41,19 @@ func (c *call) resolveOrder(q api.CertificateOrder) (fingerprint string, o issui
 		o.IssuerSlot = cmp.Or(o.IssuerSlot, q.Slot)
 		o.IssuerKey, err = c.m.Keys.Find(o.IssuerSlot, o.IssuerKey)
 	}
+	if err == nil && o.Like != "" {
+		o.Like, err = c.m.Keys.Find(q.Slot, o.Like)
+	}
 	return fingerprint, o, err
+}
+
+// resolveSigning returns the fingerprint of the CA key, and what it is to sign.
+func (c *call) resolveSigning(q api.SignCSRRequest) (fingerprint string, s issuing.Signing, err error) {
+	s = q.Signing
+	if fingerprint, err = c.findKey(q.KeyRef); err == nil && s.Link != "" {
+		s.Link, err = c.m.Keys.Find(q.Slot, s.Link)
+	}
+	return fingerprint, s, err
 }
 
 func createCertificate(c *call, q api.CertificateOrder) (issuing.Certified, error) {
@@ -75,19 +87,19 @@ func createCSR(c *call, q api.CertificateOrder) (api.CreateCSRResponse, error) {
 }
 
 func signCSR(c *call, q api.SignCSRRequest) (issuing.Signed, error) {
-	fp, err := c.findKey(q.KeyRef)
+	fp, signing, err := c.resolveSigning(q)
 	if err != nil {
 		return issuing.Signed{}, err
 	}
-	return c.m.Issuing.SignRequest(c.ctx, c.actor, q.Slot, fp, q.Signing)
+	return c.m.Issuing.SignRequest(c.ctx, c.actor, q.Slot, fp, signing)
 }
 
 func previewCSR(c *call, q api.SignCSRRequest) (issuing.Plan, error) {
-	fp, err := c.findKey(q.KeyRef)
+	fp, signing, err := c.resolveSigning(q)
 	if err != nil {
 		return issuing.Plan{}, err
 	}
-	return c.m.Issuing.PreviewSigning(c.ctx, c.actor, q.Slot, fp, q.Signing)
+	return c.m.Issuing.PreviewSigning(c.ctx, c.actor, q.Slot, fp, signing)
 }
 
 func importCertificate(c *call, q api.ImportCertificateRequest) (issuing.Status, error) {

@@ -69,6 +69,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 		Sealing:    keysync.SealWaits(s, q.Slot, fp),
 		Clients:    signing.ClientsOf(s, q.Slot, fp, time.Now()),
 		Revoked:    c.situation().RevokedKey(q.Slot, fp),
+		Remedies:   c.m.Issuing.RemediesFor(q.Slot, fp, c.m.Peers.Answers),
 	}, err
 }
 

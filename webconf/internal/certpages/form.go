@@ -54,7 +54,7 @@ func contentOf(f *base.Form) issuing.Wanted {
 
 	w := issuing.Wanted{
 		Use: f.Text("use"), Name: f.Text("common_name"), Organization: f.Text("organization"), Unit: f.Text("organizational_unit"),
-		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"),
+		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"), Like: f.Text("like"),
 		Terms: issuing.Terms{ShortLived: true, Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
 			CRLs: lines("crl_urls"), IssuerURLs: lines("issuer_urls"), OCSPURLs: lines("ocsp_urls")},
 	}

@@ -54,6 +54,11 @@ func showCertificate(c *base.Call, f *base.Form, requested bool) error {
 		return err
 	}
 	cas := usableCAs(c)
+	if like := c.QueryParam("like"); like != "" && f != nil && f.Name == "" && !st.HasRealCertificate() {
+		if f, err = rolloverForm(c, st, like, cas); err != nil {
+			return err
+		}
+	}
 	return c.Show(NewCertifyPage(st, cas, guideCA(c, st, cas), f, requested))
 }
 
@@ -265,6 +270,7 @@ type previewView struct {
 	issuing.Plan
 	Fields     []base.Given // the fields of the previewed form, which the page sends again
 	Sign, Back string       // where the fields are posted to sign the certificate, and to return to the form
+	Cancel     string       // the page to return to if there is no form
 }
 
 // Changes returns the parts in which a renewal differs.
@@ -280,6 +286,10 @@ func NewPreviewPage(st issuing.Status, plan issuing.Plan, f *base.Form, sign str
 			v.Fields = append(v.Fields, base.Given{Name: name, Value: f.Value(name)}) // also if empty, which removes
 		}
 	}
+	return v.page(st)
+}
+
+func (v previewView) page(st issuing.Status) base.Page {
 	return base.Page{Name: "certpreview", Title: "Review certificate", Nav: "/keys", Crumbs: certificateCrumbs(st), Data: v}
 }
 

@@ -114,6 +114,10 @@ func signAgain(c *base.Call, asked issuing.Asked, f *base.Form, err error) error
 
 // previewSigning shows a request with the choices for it, and then the certificate that they give.
 func previewSigning(c *base.Call) error {
+	if isLinkForm(c) {
+		return previewLink(c)
+	}
+
 	f, asked, err := readSignForm(c)
 	switch {
 	case err != nil:
@@ -144,6 +148,10 @@ func previewSigning(c *base.Call) error {
 
 // signRequest signs in one step, and shows the result.
 func signRequest(c *base.Call) error {
+	if isLinkForm(c) {
+		return signLink(c)
+	}
+
 	f, asked, err := readSignForm(c)
 	switch {
 	case err != nil:
@@ -192,6 +200,7 @@ type signedView struct {
 	issuing.Status
 	Signed issuing.Signed
 	For    []signedFor
+	Link   bool // it is a link certificate, which is published instead of imported
 }
 
 // signedFor is a key of this cluster that a signed certificate is for.
@@ -203,9 +212,9 @@ type signedFor struct {
 // NewSignedPage returns the page with a certificate that a CA has just signed.
 func NewSignedPage(s *situation.Situation, st issuing.Status, signed issuing.Signed) base.Page {
 	fingerprint := signed.Key()
-	v := signedView{Status: st, Signed: signed}
+	v := signedView{Status: st, Signed: signed, Link: isLink(st, signed)}
 	for i := range s.Coverage {
-		if k := &s.Coverage[i]; k.Key.Fingerprint == fingerprint {
+		if k := &s.Coverage[i]; k.Key.Fingerprint == fingerprint && !v.Link {
 			if node := keypages.ActiveOn(s, k.Slot, k.Holders); node != "" {
 				v.For = append(v.For, signedFor{k.Slot, situation.KeyName(k.Key), base.PathOn(s.Node, node, paths.Certificate(k.Slot, fingerprint)+"/import")})
 			}

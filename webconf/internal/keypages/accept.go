@@ -12,7 +12,7 @@ import (
 )
 
 // Keys that cannot be copied are reported as missing on other nodes and in backups. To "accept" such a key is to record, with a reason, that
-// it stays where it is, which ends those reports. The alternative is to replace the key.
+// it stays where it is, which ends those reports. The alternatives are in remedies.go.
 
 func acceptKey(c *base.Call, d coverage.KeyDetails) error {
 	f := c.ReadForm("accept")

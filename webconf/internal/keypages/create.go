@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +27,13 @@ type createKeyView struct {
 }
 
 func newKeyPage(c *base.Call) error {
-	return showNewKey(c, base.NewForm("key", map[string]string{"certificate": "yes", "slot": c.QueryParam("slot")}))
+	f := base.NewForm("key", map[string]string{"certificate": "yes", "slot": c.QueryParam("slot")})
+	for _, field := range []string{"label", "type", "use", "like"} { // a rollover proposes them
+		if value := c.QueryParam(field); value != "" {
+			f.Values.Set(field, value)
+		}
+	}
+	return showNewKey(c, f)
 }
 
 // showNewKey shows the form that creates a key. The form for all slots offers the key types of all their HSMs together.
@@ -161,6 +168,9 @@ func createKey(c *base.Call) error {
 	}
 	if n.Uncertified || issuing.IsSecret(n.Type) {
 		return c.Done(paths.Key(slot, made.Fingerprint), note)
+	}
+	if like := f.Text("like"); like != "" {
+		return c.Done(paths.Certificate(slot, made.Fingerprint)+"?like="+url.QueryEscape(like), note)
 	}
 	return c.Done(paths.Certificate(slot, made.Fingerprint), note)
 }

@@ -41,6 +41,8 @@ type KeyView struct {
 	NotOnToken bool // applications do not find its certificate on this node's token
 	Vanished   bool // it had a certificate, and no node has one now
 
+	Remedies *issuing.Remedies // nil unless no node can copy it
+
 	Updating bool // its new names or certificates are being copied
 
 	BackedUp catalog.Fallback
@@ -94,6 +96,7 @@ func ShowKey(c *base.Call, f *base.Form) error {
 	}
 	v := NewKeyView(c.Look(), d)
 	v.Programs = clientpages.NewProgramTable(c.Look(), d.Slot, clientpages.ProgramsOfKey(c.Look(), d.Slot, d.Key.Fingerprint), c.Member.Signing)
+	v.Remedies = c.Member.Issuing.RemediesFor(d.Slot, d.Key.Fingerprint, c.Member.Peers.Answers)
 	if v.Closed {
 		d.OwnLabel = c.Member.Issuing.Label(d.Slot, d.Key.Fingerprint)
 	}

@@ -33,7 +33,7 @@ type importKeyView struct {
 var keyFileFields = []string{"ephemeral", "package_key", "blob", "public", "certificates", "others"}
 
 func importKeyPage(c *base.Call) error {
-	return showImportKey(c, base.NewForm("key", map[string]string{"slot": c.QueryParam("slot")}))
+	return showImportKey(c, base.NewForm("key", map[string]string{"slot": c.QueryParam("slot"), "original": c.QueryParam("original")}))
 }
 
 func showImportKey(c *base.Call, f *base.Form) error {
@@ -50,6 +50,10 @@ func NewImportKeyPage(s *fsm.State, k KeyForm, transports map[string]string, f *
 	k.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
 	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, MaxKeyCertificates})
 	p.Guide = "import-a-key#1-import-the-file"
+	if f.Value("original") != "" {
+		p.Title = "Import the original key file"
+		p.Guide = "existing-ca#import-the-original-key-file"
+	}
 	if len(k.Slots) > 0 {
 		p.Script = base.ImportKeyScript
 	}
@@ -83,12 +87,22 @@ func importKey(c *base.Call) error {
 		}
 	}
 
+	fingerprint := syncpkg.Key{Public: b.Public}.Fingerprint()
+	if wanted := f.Text("original"); wanted != "" && wanted != fingerprint {
+		f.Fail("", "Nothing was imported, because the file has another key. Choose the original file of this key.")
+		return showImportKey(c, f)
+	}
+
 	store := func(n issuing.NewKey) (issuing.Created, error) {
 		b.NewKey = n
 		return c.Member.Issuing.Bring(c.Request().Context(), c.Actor, slot, b)
 	}
 	certificates := ReadKeyCertificates(f.Secret("certificates"), b.Public)
-	return keyImport{slot: slot, public: b.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}.run(c, f, b.NewKey)
+	i := keyImport{slot: slot, public: b.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}
+	if r := c.Member.Issuing.RemediesFor(slot, fingerprint, c.Member.Peers.Answers); r != nil && r.ImportOn != "" {
+		return i.runOriginal(c, f, b.NewKey, fingerprint, r)
+	}
+	return i.run(c, f, b.NewKey)
 }
 
 // A keyImport is what the imports of a key file and of a wrapped key have in common.

@@ -23,7 +23,8 @@ Without --days, a CA's certificate is valid for 20 years, one for TLS for 397 da
 for a year, and one for code signing for 3 years. It never ends after the certificate of its issuer.
 
 To renew a certificate, use --replace. The subject, the issuer, the extensions and the number of days
-stay unless you change them. An empty value, such as --unit "", removes a field.
+stay unless you change them. An empty value, such as --unit "", removes a field. To roll over to a
+new key, name the old one with --like: the new key's first certificate then starts from that of the old one.
 
 Java and EJBCA find only keys that have a certificate. --placeholder creates one for just that: it is no
 CA, and does not expire. A real certificate replaces it without --replace.`,

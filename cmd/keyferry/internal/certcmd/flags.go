@@ -62,6 +62,7 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 
 func contentFlags(c *cobra.Command, w *issuing.Wanted) {
 	termsFlags(c, &w.Use, &w.Hosts, &w.Terms)
+	c.Flags().StringVar(&w.Like, "like", "", "start from the certificate of this other `key` of the slot, to roll over from it")
 	c.Flags().StringVar(&w.Name, "name", "", "`name` of the CA, server or publisher (CN)")
 	c.Flags().StringVar(&w.Organization, "organization", "", "`organization` (O)")
 	c.Flags().StringVar(&w.Unit, "unit", "", "`unit` of the organization (OU)")

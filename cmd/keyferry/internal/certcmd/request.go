@@ -20,7 +20,8 @@ func keysRequest(a *base.App) *cobra.Command {
 		Use:   "request SLOT KEY",
 		Short: "Create a certificate request for another CA",
 		Long: `Create a certificate request (PKCS #10, PEM) that another CA signs. Then use "keyferry keys
-import-certificate". If the key has a certificate, the request has its subject and extensions.`,
+import-certificate". If the key has a certificate, the request has its subject and extensions. With
+--like, it has those of another key's certificate, for a rollover.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := certificateOf(c.Context(), a, args)

@@ -13,18 +13,27 @@ func keysSignRequest(a *base.App) *cobra.Command {
 	var s api.SignCSRRequest
 	var dryRun bool
 	c := &cobra.Command{
-		Use:   "sign-request SLOT KEY FILE",
+		Use:   "sign-request SLOT KEY [FILE]",
 		Short: "Sign a certificate request with a CA key",
 		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
 certificate and its chain are written to standard output. Use - to read standard input.
 
 The subject and the key identifier are those of the request. So are the purpose and the alternative names,
 unless you give --purpose and --host. Without --purpose, a request can ask for a CA certificate. At a terminal,
-the command then asks first. In a script, it only warns, and signs the CA certificate, so always give --purpose there.`,
-		Args: cobra.ExactArgs(3),
+the command then asks first. In a script, it only warns, and signs the CA certificate, so always give --purpose there.
+
+After the rollover of a root CA, --link signs a link certificate for its other key, in place of a request. Programs
+that trust KEY then accept what the other key issues. Sign one in each direction.`,
+		Args: cobra.RangeArgs(2, 3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			if s.Request, err = readCertificateFile(args[2]); err != nil {
-				return err
+			hasFile := len(args) == 3
+			if hasFile == (s.Link != "") {
+				return base.UsageError("name either the file with the request, or the other key of the CA with --link")
+			}
+			if hasFile {
+				if s.Request, err = readCertificateFile(args[2]); err != nil {
+					return err
+				}
 			}
 
 			s.KeyRef = base.KeyRef(args)
@@ -55,6 +64,7 @@ the command then asks first. In a script, it only warns, and signs the CA certif
 	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
 	previewFlags(c, "certificate", &dryRun, &s.Planned)
 	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
+	c.Flags().StringVar(&s.Link, "link", "", "sign a link certificate for this other `key` of the same CA")
 	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
 	return c
 }

@@ -159,7 +159,7 @@ func noteWhereabouts(ctx context.Context, a *base.App, e *base.Existing, d api.G
 
 // typeName returns the value of --type that creates a key like this one.
 func typeName(d api.GetKeyResponse) string {
-	name := strings.ToLower(strings.NewReplacer(" P-", "-p", " ", "-", hsm.Generic, "hmac").Replace(d.Key.Type))
+	name := issuing.TypeName(d.Key.Type)
 	if usage, _ := d.Usage(); strings.HasPrefix(d.Key.Type, hsm.AES) && usage&hsm.UseWrap != 0 && usage&hsm.OpensWrapped == 0 {
 		name += "-wrap"
 	}

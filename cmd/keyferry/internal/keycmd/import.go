@@ -53,7 +53,7 @@ func keysImport(a *base.App) *cobra.Command {
 	var wrapped wrappedFlags
 	var consent issuing.Consent
 	c := &cobra.Command{
-		Use:   "import SLOT FILE LABEL",
+		Use:   "import SLOT FILE [LABEL]",
 		Short: "Import a private key from a file, or a wrapped key",
 		Long: `Import an RSA, EC, Ed25519 or ML-DSA key with its certificates from PKCS #12 (.p12, .pfx), PEM, DER,
 OpenSSH or JWK.
@@ -63,20 +63,26 @@ This command encrypts the key for the HSM, so the daemon never has it in plainte
 a backup have the key, delete the file and its copies. If the file needs a password, that is read from the
 terminal or from standard input.
 
+If the slot already has this key but cannot copy it, leave out the label. The file then goes into the token
+of a node that lacks the key, under the key's label and ID, and from there to other nodes and into backups.
+
 With --public-key or --check-value, the file is an RSA, EC or AES key that another system has wrapped for
 the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal or .byok.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if n.Label == "" {
-				return base.UsageError("name the key after the file, or with --label: programs find it by that")
-			}
-
 			file, err := readImport(a, c, args[1], choice, wrapped)
 			if err != nil {
 				return err
 			}
 			key := file.key
 			defer clear(key.Private)
+
+			original, isOriginal := findOriginal(c.Context(), a, args[0], file)
+			if isOriginal {
+				n.Label = cmp.Or(n.Label, original.Key.Label)
+			} else if n.Label == "" {
+				return base.UsageError("name the key after the file, or with --label: programs find it by that")
+			}
 
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], n.Kind)
@@ -89,6 +95,10 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			}
 
 			return a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
+				if isOriginal && original.Remedies.ImportOn != "" {
+					return importOriginal(c.Context(), a, original, n, file, consent)
+				}
+
 				fingerprint, err := importKey(c.Context(), a, args[0], n, key, file.send)
 				if err != nil {
 					return err

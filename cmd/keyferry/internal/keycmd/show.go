@@ -48,7 +48,13 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	row("")
 	keyNodeRows(d, slots, row)
 	keyCertificateRows(d, row)
+	if d.Accepted == nil && needsDecision(d) {
+		remedyRows(d, row)
+	}
 }
+
+// needsDecision reports whether nodes or backups lack a key because it cannot be copied.
+func needsDecision(d api.GetKeyResponse) bool { return d.Stuck() || d.BackedUp.Cause == catalog.Stays }
 
 // keyCustodyRows says whether the key can leave its HSM, who uses it, and where it has gone.
 func keyCustodyRows(d api.GetKeyResponse, row func(...any)) {
@@ -97,8 +103,8 @@ func keyRiskRows(d api.GetKeyResponse, row func(...any)) {
 	}
 	if acc := d.Accepted; acc != nil {
 		row("Stays", fmt.Sprintf("here only, accepted by %s %s: %s", acc.By, base.Ago(acc.Time), acc.Reason))
-	} else if d.Stuck() || d.BackedUp.Cause == catalog.Stays {
-		row("Cannot be copied", "accept that with \"keyferry keys accept\", or create a new key that can be copied")
+	} else if needsDecision(d) {
+		row("Cannot be copied", "see below for what you can do")
 	}
 	if d.Deletion != nil {
 		row("Deletion", d.Deletion.String())

@@ -1,0 +1,73 @@
+package keycmd
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/text"
+)
+
+// remedyRows lists the ways to bring a key that cannot be copied to other nodes, with their commands.
+func remedyRows(d api.GetKeyResponse, row func(...any)) {
+	slot := text.ShellWord(d.Slot)
+	key := text.ShellWord(d.Key.Label)
+	if d.Key.Label == "" {
+		key = d.Key.Fingerprint
+	}
+
+	way := func(title string, lines ...string) {
+		row("")
+		row(title)
+		for _, line := range lines {
+			row("   " + line)
+		}
+	}
+
+	if r := d.Remedies; r != nil { // a node of an earlier release does not send them
+		way("1. Adopt a clone, which is in no backup either:", cloneSteps(d, slot)...)
+		if r.ImportOn != "" {
+			way("2. Import the original key file:", fmt.Sprintf("keyferry keys import %s FILE", slot))
+		} else {
+			way("2. Import the original key file:", "This is not possible now, because "+r.NoImport+".")
+		}
+		way("3. Roll over to a new key, on "+d.Holders[0]+":", rolloverSteps(d, slot, key)...)
+	}
+	way("Or accept that the key stays where it is:", fmt.Sprintf("keyferry keys accept %s %s --reason TEXT", slot, key))
+}
+
+func cloneSteps(d api.GetKeyResponse, slot string) []string {
+	steps := []string{"Copy the key to the other HSMs with their maker's tools. Keyferry finds it in any token of the slot."}
+	if nodes := d.Remedies.WithoutSlot; len(nodes) > 0 {
+		steps = append(steps, fmt.Sprintf("On %s, take over the cloned token: keyferry slots create %s --serial NUMBER", text.And(nodes), slot))
+	}
+	return steps
+}
+
+// rolloverSteps returns the steps of a rollover that are left. old is the key, as an argument.
+func rolloverSteps(d api.GetKeyResponse, slot, old string) (steps []string) {
+	r := d.Remedies
+	next := text.ShellWord(r.NewLabel)
+	if r.Successor != nil {
+		next = text.ShellWord(r.Successor.Label)
+	} else if d.Key.Class == fsm.PrivateKey {
+		steps = append(steps, fmt.Sprintf("keyferry keys create %s %s --type %s --purpose %s", slot, next, r.NewType, r.Purpose))
+	} else {
+		steps = append(steps, fmt.Sprintf("keyferry keys create %s %s --type %s", slot, next, typeName(d)))
+	}
+
+	switch {
+	case r.Successor != nil || !r.Certified:
+	case r.Root:
+		steps = append(steps, fmt.Sprintf("keyferry keys certify %s %s --like %s", slot, next, old))
+	default:
+		steps = append(steps, fmt.Sprintf("keyferry keys request %s %s --like %s", slot, next, old),
+			fmt.Sprintf("keyferry keys import-certificate %s %s FILE", slot, next))
+	}
+
+	if r.Root {
+		steps = append(steps, fmt.Sprintf("keyferry keys sign-request %s %s --link %s >new-with-old.pem", slot, old, next),
+			fmt.Sprintf("keyferry keys sign-request %s %s --link %s >old-with-new.pem", slot, next, old))
+	}
+	return append(steps, "Then switch your program to the key "+next+".")
+}
