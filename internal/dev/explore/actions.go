@@ -48,7 +48,7 @@ func init() {
 		programActions, clientActions, replicaActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, carriedActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
 		custodianActions, cardActions, escrowActions, exportActions, trialActions, sealingActions, scriptActions, placeholderActions,
-		returnActions(), restoreActions(), wholeActions())
+		existingCAActions, returnActions(), restoreActions(), wholeActions())
 }
 
 func actionNamed(name string) *action {

@@ -42,6 +42,9 @@ func (c call) describe() string {
 	id := fmt.Sprintf("--id %x", c.ID)
 	switch c.Do {
 	case create:
+		if c.Private != nil {
+			return "--write-object original.pem --type privkey --label " + c.Label + " " + id + " # and its public key"
+		}
 		if c.Kind == symmetric {
 			return "--keygen --key-type AES:32 --extractable --label " + c.Label + " " + id
 		}

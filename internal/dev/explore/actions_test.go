@@ -14,7 +14,7 @@ import (
 var unexplored = map[string]string{
 	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation PreviewCRLImport InspectPackage VerifyReceipt ExportAudit TestDestinations TestNotifications " +
 		"FindSignature " +
-		"Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
+		"InspectToken Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
 	"It changes who is named for a card, and not what the card opens":    "SetCardHolder HandOverCard CreateHandOverRequest",
 	"It cancels a code that no token has taken":                          "WithdrawCustody",
 	"It stores a certificate, and changes no key":                        "WriteCertificate",

@@ -7,6 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/sha256"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type call struct {
 
 	Label       string
 	Kind        string // of a new key
+	Private     []byte // of a new key, in PKCS #8; without it, the token generates one
 	NewID       []byte
 	Certificate []byte
 	Envelope    *envelope
@@ -372,7 +374,37 @@ func (s session) create(c call) error {
 	if c.Kind == protected {
 		private = append(private, attribute(pkcs11.CKA_DESTROYABLE, false))
 	}
+	if c.Private != nil {
+		return s.writePair(c.Private, public, append(private, attribute(pkcs11.CKA_EC_PARAMS, p256)))
+	}
 	_, _, err := s.p.GenerateKeyPair(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)}, public, private)
+	return err
+}
+
+// writePair stores an EC key in PKCS #8 as two objects with further attributes.
+func (s session) writePair(der []byte, public, private []*pkcs11.Attribute) error {
+	parsed, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		return err
+	}
+
+	pair, err := parsed.(*ecdsa.PrivateKey).ECDH()
+	if err != nil {
+		return err
+	}
+	point, err := asn1.Marshal(pair.PublicKey().Bytes())
+	if err != nil {
+		return err
+	}
+
+	ec := attribute(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC)
+	public = append(public, ec, attribute(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attribute(pkcs11.CKA_EC_POINT, point))
+	if _, err := s.p.CreateObject(s.h, public); err != nil {
+		return err
+	}
+
+	private = append(private, ec, attribute(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attribute(pkcs11.CKA_VALUE, pair.Bytes()))
+	_, err = s.p.CreateObject(s.h, private)
 	return err
 }
 

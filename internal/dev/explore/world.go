@@ -59,6 +59,7 @@ type program struct {
 	hasSets  bool // it has sets of policies
 	findsWay bool // its "keys restore" finds the way to bring a key back
 
+	rollsOver    bool // it has "keys certify --like", and the other ways to bring an existing CA
 	placeholders bool // it has "keys certify --placeholder"
 
 	guides    bool // it has "keyferry cluster restore"
@@ -96,6 +97,7 @@ func loadProgram(path string) (program, error) {
 		clock:     hasClockConstant(path),
 
 		placeholders: knows("keys", "certify", "--placeholder"),
+		rollsOver:    knows("keys", "certify", "--like=old"),
 		givesWay:     knows("repair", "--two-clusters"),
 		findsWay:     knows("keys", "restore", "--escrow"),
 		promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
