@@ -34,11 +34,10 @@ func init() {
 			w.Means("453cf2bfe294c9ec", createToken(w.On("node1"), "LegacyCA"))
 			asProgram(w.On("node1"), "LegacyCA", "--keypairgen --key-type EC:prime256v1 --label ca-2016 --id 01 --usage-sign --extractable")
 		}},
-		{Block: "--serial"},
-		{Block: "--node node2,node3", After: func(w *World) { // a script is faster than the first listing of a new token
-			w.On("node1").Await("keyferry slots sync LegacyCA --sync automatic --dry-run", "(?s)there now.*there now")
+		{Block: "--serial", After: func(w *World) {
+			w.On("node1").Type("keyferry slots create LegacyCA --node node2,node3; keyferry slots sync LegacyCA --sync automatic")
+			w.On("node1").Must("keyferry wait LegacyCA ca-2016 --nodes 3")
 		}},
-		{Block: "slots sync", After: func(w *World) { w.On("node1").Must("keyferry wait LegacyCA ca-2016 --nodes 3") }},
 		{Block: "slots deactivate"},
 		{Block: "slots activate"},
 		{Block: "change-code", Answers: []Answer{{Prompt: "New authentication code", Text: newCode}}},
