@@ -409,7 +409,8 @@ var refusals = map[string]refusal{
 
 	"client-right-unknown": {Invalid, "there is no right %q: leave it out, because each client that creates keys can ask for non-extractable ones"},
 	"freeze-sealed": {Conflict,
-		"the key is to become non-extractable, which CKA_MODIFIABLE=false would prevent: leave it modifiable, or give slot %q a key domain"},
+		"the key is to become non-extractable in slot %q, which CKA_MODIFIABLE=false would prevent: " +
+			"leave it modifiable, or use a slot whose codes only the nodes know"},
 	"client-right-kind":     {Invalid, "only a PKCS#11 client can have the right %q"},
 	"client-right-create":   {Conflict, "slot %q does not allow new keys for the purposes of this client: leave out the right to create keys"},
 	"client-new-keys":       {Conflict, "slot %q does not allow new keys for the purpose %q: choose another one for the keys that the client creates"},
@@ -474,7 +475,7 @@ var refusals = map[string]refusal{
 	"apps-full": {Full, "there are %s applications, which is the maximum: remove one first"},
 	"code-guards-keys": {Conflict,
 		"with an authentication code of slot %[2]q, one could take %[1]s {key that was|keys that were} created as non-extractable (%[3]s): " +
-			"first give the slot a key domain, or run \"keyferry slots sync\" with --non-extractable or --keep-extractable"},
+			"first run \"keyferry slots sync\" with --non-extractable or --keep-extractable"},
 	"codes-again":      {Denied, "application %[1]q would get codes again, and only a security officer can decide that"},
 	"app-starts-after": {Conflict, "application %q starts after %q: change its start order first"},
 	"no-app-before":    {NotFound, "application %[2]q cannot start after %[1]q: there is no such application"},

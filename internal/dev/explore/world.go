@@ -48,9 +48,9 @@ type program struct {
 	reviews bool // its risky commands have dry runs
 
 	promises bool // its clients get non-extractable keys without a right
-	presets bool // it proposes the settings of a slot
-	closes  bool // it closes clients
-	merges  bool // it imports several revocation lists at once, and revokes and signs in one action
+	presets  bool // it proposes the settings of a slot
+	closes   bool // it closes clients
+	merges   bool // it imports several revocation lists at once, and revokes and signs in one action
 
 	givesWay bool // it has "repair --two-clusters"
 
