@@ -68,7 +68,7 @@ func without(facts, others []string) []string {
 
 var (
 	// randomName matches fingerprints and IDs, and times in the names of files.
-	randomName = regexp.MustCompile(`[0-9]{8}T[0-9]{6}Z|[0-9a-f]{8,}`)
+	randomName = regexp.MustCompile(`[0-9]{8}(T[0-9]{6}Z|-[0-9]{6})|[0-9a-f]{8,}`)
 
 	// stableText matches the strings whose value is recorded: names and codes, but no sentences, paths or addresses.
 	stableText = regexp.MustCompile(`^([\w.@-]+([/:][\w.-]+)?)?$`)
@@ -80,7 +80,7 @@ var (
 		`^\$\.(left\[\]\.kind|steps\[\]\.state)$`,                                   // backups and restores continue in the background
 		`\.(actor|asker|holder|by|for)\.name$|\.hosts\[\]`,                          // of the user and the machine
 		`(?i)\.(firmware|hardware|cryptoki|slotid|overlooks|loggedin)$|\.abilities`, // of SoftHSM
-		`\.problems\[\]|\.backed_up|^\$\.coverage\.`,                                // change with work in the background
+		`\.problems\[\]|\.backed_up|^\$\.coverage\.|^\$\.overview\..*tone$`,         // change with work in the background
 	)
 
 	// variableField matches fields that are not always there. They are not recorded.
@@ -93,6 +93,9 @@ var (
 		`\[\]\.not_extractable$`,                                           // depends on the version of SoftHSM
 		`\.backed_up(\[\])?\.(backup|cause|leaving)$|^\$\.coverage\.\w+\W`, // nodes start backups automatically
 	)
+
+	// failedKinds matches the texts that list the kinds of keys that a token cannot copy, which depend on the version of SoftHSM.
+	failedKinds = regexp.MustCompile(`\.not_(sent|received|backed_up)$`)
 
 	// jobProgress matches what changes while a job runs. It is recorded when the job has ended.
 	jobProgress = regexp.MustCompile(`^\$(\[\])?\.((state|done|total) =|log|ended|result|report|openings)`)
@@ -179,6 +182,9 @@ func jsonFacts(text []byte) []string {
 				walk(path+"[]", element)
 			}
 		case string:
+			if failedKinds.MatchString(path) {
+				return
+			}
 			kind = "string"
 			stable = stableText.MatchString(v) && !randomName.MatchString(v) && !strings.HasPrefix(v, "console/")
 			if _, err := time.Parse(time.RFC3339, v); err == nil {

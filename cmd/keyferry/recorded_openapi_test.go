@@ -21,7 +21,7 @@ import (
 const examplesFile = "../../internal/api/openapi/examples.json"
 
 // tolerated are the requests that the server accepts as released, and that the document does not offer.
-var tolerated = []string{"POST /slots/:label/rotation: other case", "POST /slots/:label/rotation: null"}
+var tolerated = []string{"POST /slots/:label/rotation: other case", "POST /slots/:label/rotation: null", "POST /restore/rehearsal: not a member"}
 
 // checkOpenAPI validates each response of the scenario against the document, and each request that has succeeded.
 // With KEYFERRY_EXAMPLES set, it also saves responses as the examples of operations that have none.

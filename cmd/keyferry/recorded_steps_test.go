@@ -69,6 +69,9 @@ func (s *scenario) run() {
 	if s.has("6278cd6") {
 		s.disasterSteps()
 	}
+	if s.has("cc8d90b7") {
+		s.exchangeSteps()
+	}
 }
 
 func base64Of[T string | []byte](v T) string { return base64.StdEncoding.EncodeToString([]byte(v)) }

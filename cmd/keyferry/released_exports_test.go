@@ -33,7 +33,8 @@ func testReleasedMember(t *testing.T, r release) {
 	n := newReleased(t, r, dir, "node1", plainNode)
 	n.startInThePast()
 
-	n.checkFields(map[string]string{"suspended": "true", "suspended_by": string(fsm.OnPurpose), "switched.reason": "The release is done"}, "clients", "show", "build")
+	closed := map[string]string{"suspended": "true", "suspended_by": string(fsm.OnPurpose), "switched.reason": "The release is done"}
+	n.checkFields(closed, "clients", "show", "build")
 	n.checkFields(map[string]string{"open.0.recipient_fingerprint": n.Recipient, "open.0.slot": releasedExchange}, "keys", "exports")
 	n.checkTwoPersonRule(api.ListSlotPolicySets.Call(t.Context(), api.NewSocketClient(n.socket), api.SlotRef{Slot: "paired"}))
 
