@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/keyferry/keyferry/internal/sys/cow"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/codefiles"
@@ -123,14 +124,36 @@ func (c *Clients) connect(ctx context.Context, s *fsm.State, client fsm.SigningC
 	}
 
 	// The enrollment comes first: it is the audit entry for the files, and the nodes would refuse the agent without it.
-	own := fsm.NodeAgent{Certificate: fsm.CertificateHash(credential.Leaf()), PIN: credential.Proof().Hash()}
+	own := enrollmentOf(credential)
 	if client.Agents[c.h.Name()].Certificate != own.Certificate {
-		return c.report(ctx, client, own, nil)
+		return c.enroll(ctx, client, credential)
 	}
 
 	err = c.serve(ctx, s, client, credential)
 	own.Ready = err == nil
 	return c.report(ctx, client, own, err)
+}
+
+func enrollmentOf(credential agent.NodeCredential) fsm.NodeAgent {
+	return fsm.NodeAgent{Certificate: fsm.CertificateHash(credential.Leaf()), PIN: credential.Proof().Hash()}
+}
+
+// enroll enrolls this node with a new credential. The stored one may have ended when the node left the slot, and a copy of its file must
+// not work again.
+func (c *Clients) enroll(ctx context.Context, client fsm.SigningClient, stored agent.NodeCredential) error {
+	// A starting node replays states from before its enrollment, and must not replace a credential that programs use.
+	if !c.deps.CatchUp(ctx) {
+		return fsm.Behind
+	}
+	if c.h.State().SigningClients[client.Name].Agents[c.h.Name()].Certificate == enrollmentOf(stored).Certificate {
+		return nil
+	}
+
+	credential, err := c.keep(stored.PIN)
+	if err != nil {
+		return c.report(ctx, client, fsm.NodeAgent{}, err)
+	}
+	return c.report(ctx, client, enrollmentOf(credential), nil)
 }
 
 // report sends this node's enrollment and its problem, unless the cluster has both.
