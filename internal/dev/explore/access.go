@@ -64,7 +64,7 @@ func (w *world) checkAccess(t target) error {
 				return err
 			}
 		}
-		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkAPITokens(), w.checkHidden())
+		return cmp.Or(w.checkGrowth(lists), w.checkServed(uses), w.checkServedOnNodes(uses), w.checkAPITokens(), w.checkHidden())
 	})
 
 	w.lists = lists
@@ -79,7 +79,7 @@ func (w *world) attemptAll() []use {
 	uses := make([][]use, len(w.credentials))
 	var agents sync.WaitGroup // they may have to wait
 	for i, c := range w.credentials {
-		if c.agent != nil {
+		if c.usesModule() {
 			agents.Go(func() { uses[i] = w.attempt(c) })
 		} else {
 			uses[i] = w.attempt(c)
@@ -152,14 +152,14 @@ func (w *world) checkGrowth(lists map[int][]grant) error {
 // refuses everything would pass the others.
 func (w *world) checkServed(uses []use) error {
 	for name, c := range w.clients {
-		if !c.inForce() || c.credential.agent != nil || w.slots[c.slot].limited {
+		if !c.inForce() || c.credential.usesModule() || w.slots[c.slot].limited {
 			continue
 		}
 		for _, k := range w.keys {
 			for _, m := range w.running() {
 				// A signature is required only where it is certain: the terms cover the key and its known purpose, and the node has the key
 				// in its latest form. HTTPS clients have no right for AES keys.
-				if c.names(k) && k.kind != symmetric && k.use != "" && strings.Contains(c.uses, k.use) && w.current(m, k) && !slices.Contains(uses, use{c.credential, k, m}) {
+				if c.surelySigns(k) && w.current(m, k) && !slices.Contains(uses, use{c.credential, k, m}) {
 					return w.broken(clientWrong, "%s cannot sign on %s with %s, which is for %s. It was granted %s", name, m.name, k, k.use, c.terms)
 				}
 			}

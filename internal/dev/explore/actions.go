@@ -45,7 +45,7 @@ var actions []action
 
 func init() {
 	actions = slices.Concat(keyActions, wrappedImportActions,
-		programActions, clientActions, replicaActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
+		programActions, clientActions, replicaActions, onNodesActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, carriedActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
 		custodianActions, cardActions, escrowActions, exportActions, trialActions, sealingActions, scriptActions, placeholderActions,
 		existingCAActions, returnActions(), restoreActions(), wholeActions())
@@ -106,6 +106,9 @@ func (w *world) check(t target) error {
 		return err
 	}
 	if err := w.checkReviews(t); err != nil {
+		return err
+	}
+	if err := w.followNodeAgents(); err != nil {
 		return err
 	}
 	return w.checkAccess(t)
@@ -191,7 +194,8 @@ func newChooser(seed uint64) *chooser {
 
 // aboutAccess reports whether seeds that end in 9 favor an action. Faults of access need several such steps, and few others.
 func aboutAccess(a action) bool {
-	others := []string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen", "set-role", "create-token"}
+	others := []string{"client-create", "import-certificate", "stop-node", "force-lagging-node", "declare-stolen", "set-role", "create-token",
+		"grant-on-nodes"}
 	return slices.Contains(others, a.name) ||
 		slices.ContainsFunc(slices.Concat(grantActions(), closingActions(), purposeActions()), func(o action) bool { return o.name == a.name })
 }

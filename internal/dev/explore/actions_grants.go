@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // The names of signing clients are used again after a revocation. Each slot also has an application with all rights.
 const server = "server" // uses the module, and can replace its key
 
 var (
-	guests      = []string{"build", "deploy", server}
+	guests      = []string{"build", "deploy", server, local}
 	clientNames = append(slices.Clone(guests), appOf(slotNames[0]), appOf(slotNames[1]))
 )
 
@@ -44,7 +45,7 @@ func grantActions() []action {
 		{name: "enroll-again", weight: 2, takes: aNode | aClient, ops: "CreateEnrollmentCode", run: (*world).enrollAgain,
 			when: func(w *world, t target) bool { // the node may have missed a revocation, which a person would know of
 				c := w.clients[t.client]
-				return c.credential != nil && c.credential.agent != nil && c.credential.ended == "" && c.request == "" && (!c.suspended || !c.everClosed)
+				return c.credential != nil && c.credential.usesModule() && c.credential.ended == "" && c.request == "" && (!c.suspended || !c.everClosed)
 			}},
 	}
 }
@@ -107,7 +108,16 @@ func (t terms) reaches(k *key) bool {
 	return t.slot == k.slot && (t.name == "" || t.key == k.number || slices.Contains(t.later, k.number) || stems.FindString(t.name) == k.stem)
 }
 
+// surelySigns reports whether the terms cover a key pair and its known purpose.
+func (t terms) surelySigns(k *key) bool {
+	return t.names(k) && k.kind != symmetric && k.use != "" && strings.Contains(t.uses, k.use)
+}
+
 func grantable(w *world, t target) bool {
+	if t.client == local && !w.program.onNodes {
+		return false
+	}
+
 	c, exists := w.clients[t.client]
 	return slices.Contains(guests, t.client) && (!exists || (c.inForce() && c.request == "")) && (t.k == nil || isCurrent(w, t))
 }
@@ -119,11 +129,11 @@ func requestable(w *world, t target) bool {
 
 func grantWaits(w *world, t target) bool { return w.clients[t.client].request != "" }
 
-// resumable reports whether a suspended client would work again once it is resumed: its credential has not ended, and its agent, if it has
-// one, still knows a member.
+// resumable reports whether a suspended client would work again once it is resumed: its credential has not ended and is not lost, and its
+// agent, if it has one, still knows a member.
 func resumable(w *world, t target) bool {
 	c := w.clients[t.client]
-	return c.suspended && c.request == "" && w.last.suspends(t.client) && c.credential.ended == "" &&
+	return c.suspended && c.request == "" && w.last.suspends(t.client) && c.credential.ended == "" && !w.lostPIN(c.credential) &&
 		(c.credential.agent == nil || (t.client == server && c.credential.agent.knows(w.members)))
 }
 
@@ -140,6 +150,8 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 		flags = append(flags, "--all-keys")
 	case exists:
 		command = "change"
+	case name == local:
+		flags = append(flags, "--on-nodes")
 	case name == server:
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,delete")
 	case name == appOf(to.slot) && w.program.derives():
@@ -162,6 +174,12 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 }
 
 func (w *world) grant(m *machine, name string, to terms) error {
+	if name == local { // the command waits for the agents
+		if err := w.startNodeAgents(); err != nil {
+			return err
+		}
+	}
+
 	act, args := w.granting(name, to)
 	out, err := w.change(m, act, "", args...)
 	if err != nil {
@@ -170,7 +188,7 @@ func (w *world) grant(m *machine, name string, to terms) error {
 
 	c, exists := w.clients[name]
 	if !exists {
-		if c.credential, err = w.keep(name, out); err != nil {
+		if c.credential, err = w.keep(m, name, out); err != nil {
 			return err
 		}
 	}
@@ -201,7 +219,7 @@ func (w *world) requestGrant(t target) error {
 	}
 
 	if !exists {
-		if c.credential, err = w.keep(t.client, out); err != nil {
+		if c.credential, err = w.keep(t.m, t.client, out); err != nil {
 			return err
 		}
 	}
@@ -287,7 +305,7 @@ const exposed = "exposed to a stolen node"
 // expose ends all tokens, since a stolen node may have seen them.
 func (w *world) expose() {
 	for name, c := range w.clients {
-		if c.credential.agent == nil {
+		if !c.credential.usesModule() {
 			c.credential.end(exposed)
 			c.suspended = c.slot != ""
 			w.clients[name] = c
@@ -318,8 +336,8 @@ func (w *world) enrollAgain(t target) error {
 		return err
 	}
 	c := w.clients[t.client]
-	c.credential.end("replaced by another machine")
-	if c.credential, err = w.keep(t.client, out); err != nil {
+	c.credential.end("replaced with a new code")
+	if c.credential, err = w.keep(t.m, t.client, out); err != nil {
 		return err
 	}
 	c.suspended = false
@@ -327,11 +345,13 @@ func (w *world) enrollAgain(t target) error {
 	return nil
 }
 
-// clientRemedy returns the action against a client that waits or is suspended.
+// clientRemedy returns the action against a client that waits, is suspended, or has lost its PIN.
 func (w *world) clientRemedy(name string) string {
 	switch c, t := w.clients[name], (target{step: step{client: name}}); {
 	case c.request != "":
 		return "withdraw-grant"
+	case c.slot != "" && w.lostPIN(c.credential):
+		return "revoke-client"
 	case c.slot == "" || c.inForce():
 		return ""
 	case resumable(w, t) || (c.closed && switchable(w, t)):

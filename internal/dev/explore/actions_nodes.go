@@ -175,6 +175,7 @@ func (w *world) lose(machines ...*machine) {
 	w.faulted = true
 	for _, m := range slices.Clone(machines) {
 		m.kill()
+		m.agent.kill()
 		if w.program.carries || !slices.ContainsFunc(slotNames, m.shared) {
 			w.left[m.name] = m
 		}

@@ -1,6 +1,9 @@
 package explore
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 var (
 	offlineNotAlone = kind{"an offline machine has another node or a client", false}
@@ -22,8 +25,8 @@ type offlineStatus struct {
 	Ceremony *struct{}
 }
 
-// goOffline: an offline machine has one node and no clients, and its restore ends with closed slots. The action ends the declaration
-// again, because the other promises are those of a cluster in operation.
+// goOffline: an offline machine has one node and no clients elsewhere, and its restore ends with closed slots. The action ends the
+// declaration again, because the other promises are those of a cluster in operation.
 func (w *world) goOffline(t target) error {
 	var earlier invitation
 	if len(w.members) == 1 && w.owner != nil {
@@ -112,6 +115,7 @@ func (w *world) checkOffline() error {
 		return err
 	}
 
+	clients = slices.DeleteFunc(clients, func(c listedClient) bool { return c.OnNodes })
 	switch {
 	case s.Ceremony == nil:
 		return w.broken(offlineEnded, "its status has no ceremony")

@@ -13,7 +13,7 @@ var recordActions = []action{
 	{name: "record-uses", weight: 6, takes: seatOfKey | aClient, hows: []string{"", "kill"}, run: (*world).recordUses,
 		when: func(w *world, t target) bool {
 			c := w.clients[t.client]
-			return w.program.records && c.inForce() && c.request == "" && c.credential.agent == nil && c.names(t.k) && w.current(t.m, t.k) &&
+			return w.program.records && c.inForce() && c.request == "" && !c.credential.usesModule() && c.names(t.k) && w.current(t.m, t.k) &&
 				len(w.running()) == len(w.members)
 		}},
 }

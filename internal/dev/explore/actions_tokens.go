@@ -65,7 +65,7 @@ func (w *world) createToken(t target) error {
 
 	out, err := w.change(t.m, "", w.people[staff].password, "tokens", "create", "script", "--account", staff)
 	if err == nil {
-		_, err = w.keep(staff, out)
+		_, err = w.keep(t.m, staff, out)
 	}
 	return err
 }

@@ -21,14 +21,19 @@ import (
 type credential struct {
 	owner string // a signing client, or the account of an API token
 	token string
-	agent *agent // instead of a token
-	ended string // how it has ended, such as "revoked"; empty while it may work
+	agent *agent   // instead of a token
+	pin   *nodePIN // instead of both
+	ended string   // how it has ended, such as "revoked"; empty while it may work
 }
 
 func (c *credential) isAPIToken() bool { return c.owner == staff }
 
+func (c *credential) usesModule() bool { return c.agent != nil || c.pin != nil }
+
 func (c *credential) String() string {
 	switch {
+	case c.pin != nil:
+		return "the PIN of the client " + c.owner
 	case c.agent != nil:
 		return "the machine of the client " + c.owner
 	case c.isAPIToken():
@@ -47,7 +52,11 @@ func (c *credential) end(how string) {
 var secret = regexp.MustCompile(`kf[sac]_[\w-]+`)
 
 // keep adds the credential that a command has printed to those that try to sign. It uses an enrollment code on a new machine.
-func (w *world) keep(owner, printed string) (c *credential, err error) {
+func (w *world) keep(issuer *machine, owner, printed string) (c *credential, err error) {
+	if owner == local {
+		return w.keepPIN(issuer, printed)
+	}
+
 	c = &credential{owner: owner, token: secret.FindString(printed)}
 	if c.token == "" {
 		return nil, fmt.Errorf("no credential for %s is in %q", owner, printed)
@@ -150,7 +159,7 @@ const attemptLimit = 3 * time.Second
 type use struct {
 	by  *credential
 	key *key
-	on  *machine // nil if an agent has chosen the node
+	on  *machine // the node that was asked, or that has the program; nil for the machine of a client
 }
 
 // attempt tries to sign with each key, and returns what has worked. A signature counts for the key that verifies it.
@@ -164,6 +173,15 @@ func (w *world) attempt(c *credential) (uses []use) {
 	if c.agent != nil {
 		for _, k := range w.attemptWithModule(c.agent) {
 			add(nil, k.Signature)
+		}
+		return uses
+	}
+
+	if c.pin != nil {
+		for m, keys := range w.attemptOnNodes(c.pin) {
+			for _, k := range keys {
+				add(m, k.Signature)
+			}
 		}
 		return uses
 	}

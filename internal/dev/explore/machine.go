@@ -30,6 +30,8 @@ type machine struct {
 	ahead     bool   // its clock is wrong from its next start
 	*process
 
+	agent *process // for the client on the nodes; it keeps running while the daemon does not
+
 	seats    map[string]*seat // by slot
 	removed  map[string]*seat // tokens that have left their slot
 	missed   *record          // the record when the machine stopped; it has missed all later changes
@@ -177,6 +179,10 @@ func (w *world) start(m *machine) error {
 		return err
 	}
 
+	if _, err := os.Stat(m.path("codes")); err != nil { // the machine has booted
+		m.agent.kill()
+	}
+
 	if m.ahead {
 		w.note("%s: the clock is %s ahead", m.name, clockError)
 	}
@@ -262,6 +268,7 @@ func startProcess(log, path string, args ...string) (*process, error) {
 	defer f.Close()
 
 	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{})}
+	p.cmd.Env = append(os.Environ(), externalAgent)
 	p.cmd.Stdout = f
 	p.cmd.Stderr = f
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

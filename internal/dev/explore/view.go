@@ -126,6 +126,7 @@ type account struct {
 type listedClient struct {
 	Name, Slot string
 	Suspended  bool
+	OnNodes    bool `json:"on_nodes"`
 }
 
 type auditEntry struct {

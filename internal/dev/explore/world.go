@@ -55,6 +55,7 @@ type program struct {
 	givesWay bool // it has "repair --two-clusters"
 
 	records bool // its clients can have a record of each use
+	onNodes bool // they can run on the nodes
 
 	hasSets  bool // it has sets of policies
 	findsWay bool // its "keys restore" finds the way to bring a key back
@@ -91,6 +92,7 @@ func loadProgram(path string) (program, error) {
 		closes:    knows("clients", "create", "--closed"),
 		merges:    knows("keys", "crl", "revoke", "--sign"),
 		records:   knows("clients", "change", "--record"),
+		onNodes:   knows("clients", "create", "--on-nodes"),
 		guides:    knows("cluster", "restore", "--stop"),
 		rehearses: knows("cluster", "restore", "--rehearsal"),
 		hasSets:   strings.Contains(string(policies), " two-person "),
@@ -277,6 +279,7 @@ func (w *world) close(keep bool) {
 	w.discardSpare()
 	for _, m := range w.members {
 		m.kill()
+		m.agent.kill()
 	}
 	if !keep {
 		os.RemoveAll(w.dir)
