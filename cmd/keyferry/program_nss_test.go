@@ -24,13 +24,19 @@ func TestCertutil(t *testing.T) {
 		return m.run(t, "certutil", append(strings.Fields(line), "-d", "db", "-h", demoCA, "-f", "pin")...)
 	}
 
+	openssl := func(line string) {
+		t.Helper()
+		m.run(t, "env", strings.Fields("-u OPENSSL_CONF openssl "+line)...)
+	}
+	openssl("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=Root -keyout root.key -out root.pem")
+
 	for name, key := range map[string]string{"ec": " -z noise -k ec -q nistp256", "rsa": " -z noise -k rsa"} {
 		ca := name + "-ca"
 		host := name + "-host"
 		certutil("-G" + key)
 		certutil("-S -x -t ,, -n " + ca + " -s CN=" + ca + key)
 		certutil("-R -o request.der -s CN=" + host + key)
-		certutil("-C -i request.der -o host.der -c " + demoCA + ":" + ca)
+		openssl("x509 -req -inform DER -in request.der -CA root.pem -CAkey root.key -outform DER -out host.der")
 		certutil("-A -t ,, -i host.der -n " + host)
 
 		for _, label := range []string{ca, host} {
