@@ -93,7 +93,7 @@ power_off() {
 
 # on NODE SCRIPT runs shell commands as root of that machine.
 on() {
-	nsenter --all --target "${leader[$1]}" env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive \
+	nsenter --all --target "${leader[$1]}" env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
 		bash -euo pipefail -c "cd; $2"
 }
 

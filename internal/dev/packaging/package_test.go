@@ -130,7 +130,7 @@ func TestShellcheck(t *testing.T) {
 	testenv.Extended(t)
 	scripts := strings.Fields(run(t, ".", "grep", "-rlE", `^#!/(bin/|usr/bin/env )(ba)?sh$`, "packaging",
 		"internal/dev/packaging/testdata", "pkcs11/build", ".ci"))
-	run(t, ".", "shellcheck", append(scripts, "packaging/installtest/machines.sh", "packaging/installtest/steps.sh")...)
+	run(t, ".", "shellcheck", append(scripts, "packaging/installtest/machines.sh", "packaging/installtest/steps.sh", "packaging/dogtagtest/steps.sh")...)
 }
 
 func TestUnit(t *testing.T) {
