@@ -201,7 +201,8 @@ var refusals = map[string]refusal{
 	"offline-has-nodes":   {Conflict, "the cluster has %s nodes, and an offline machine has one: give the root a machine of its own"},
 	"offline-has-clients": {Conflict, "the cluster has clients on other machines, which cannot use an offline machine: revoke them first"},
 	"offline-machine": {Conflict,
-		`this is an offline machine, which has no further nodes and no clients: end that first, in the settings or with "keyferry cluster settings --offline=false"`},
+		"this is an offline machine, which has no further nodes and no clients on other machines: " +
+			`end that first, in the settings or with "keyferry cluster settings --offline=false"`},
 
 	// The settings of the cluster.
 	"settings-changed": {Changed, "the settings were changed by %s in the meantime, so nothing was done: check how they are now"},
