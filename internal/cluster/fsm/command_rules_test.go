@@ -122,7 +122,7 @@ func TestNoListsOfCommands(t *testing.T) {
 		}
 	}
 
-	if want := []string{"access_effects_legacy.go", "command_rules.go", "outbound.go", "protocol.go"}; !slices.Equal(found, want) {
+	if want := []string{"access_effects_legacy.go", "command_rules.go", "outbound.go", "protocol.go", "signing_agents.go"}; !slices.Equal(found, want) {
 		t.Errorf("commands are classified in %q, want only %q: declare it with personal, scriptable or report", found, want)
 	}
 }

@@ -133,8 +133,7 @@ var afterTheft = map[Credential]CredentialRule{
 	SigningCerts: stay("A client's private key never reaches a node, so the thief does not have it."),
 	Enrollments: stay("A client's private key never reaches a node, so the thief does not have it. " +
 		"But if an attacker has controlled the node while it ran, find the clients that enrolled or renewed their certificates there. " +
-		"Enroll these clients again, with new enrollment codes. " +
-		"The node's own enrollments for clients on the nodes end. It has their PINs, which work only on the other nodes: give these clients new ones."),
+		"Enroll these clients again with new enrollment codes, and give new PINs to the clients that ran on the stolen node."),
 	EnrollmentCodes: {Ends, "All unused enrollment codes end, because the stolen node may have displayed them, or received them " +
 		"from a client.", protocolCredentials, endEnrollmentCodes},
 	Invitations: {Ends, "All unused invitations end, because the stolen node may have displayed them.", 1, endInvitations},

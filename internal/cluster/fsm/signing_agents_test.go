@@ -20,6 +20,15 @@ func reportsAgent(name string) step {
 	return step{"node1", daemon1, &ReportAgent{Client: name, Code: clientOnNodes(name).Code.Hash, Agent: own}}
 }
 
+// agentsAll sets each field of a client on the nodes.
+func agentsAll(s *State) {
+	c := clientOnNodes("on-nodes")
+	c.SlotID = 1
+	c.Owner = "wildfly"
+	c.Agents = map[string]NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
+	s.SigningClients = with(s.SigningClients, c.Name, c)
+}
+
 func TestClientOnNodes(t *testing.T) {
 	add := func(c SigningClient) step { return step{"node1", anna, &AddSigningClient{Client: c}} }
 	added := play(t, clientsBase(t), add(clientOnNodes("ca")))

@@ -32,6 +32,7 @@ func TestStateRoundTrip(t *testing.T) {
 	ordersAll(s)
 	expectedAll(s)
 	clientsAll(s)
+	agentsAll(s)
 	usesAll(s)
 	domainsAll(s)
 	carriedAll(s)

@@ -51,7 +51,7 @@ type Failure struct {
 	User      uint32         `json:"uid"`
 	Operation string         `json:"operation"`
 	Code      p11client.Code `json:"code"`
-	Message   string         `json:"message"`
+	Message   string         `json:"message" isolation:"message"`
 }
 
 // repeats reports whether f is another occurrence of an earlier failure.

@@ -105,7 +105,7 @@ func (c *Clients) keep(pin string) (agent.NodeCredential, error) {
 
 	r := record{Hash: hashOf(pin), Created: time.Now()}
 	if r.Sealed, err = c.deps.Sealer.Seal(sealedName(r.Hash), plain); err != nil {
-		return credential, fmt.Errorf("sealing the credential of a client: %w", err)
+		return credential, fmt.Errorf("encrypting the credential of a client: %w", err)
 	}
 	if err := c.h.Store.Put(store.Clients, r.Hash, r); err != nil {
 		return credential, fmt.Errorf("storing the credential of a client: %w", err)
