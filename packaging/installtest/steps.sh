@@ -163,6 +163,28 @@ application_of_another_user_signs() {
 	on node2 'keyferry apps remove ssh'
 }
 
+# It needs nothing but the package, and leaves nothing for the later steps.
+program_on_the_nodes_signs() {
+	local agent file=/run/keyferry/codes/clients.d/local.pin
+	local sign="runuser -u nobody -- sh -c 'PIN=\$(cat $file) pkcs11-tool --module /usr/lib/keyferry/keyferry-node-pkcs11.so --login --pin env:PIN \
+		--sign --id 01 --mechanism SHA256-RSA-PKCS --input-file /etc/os-release'"
+	expect "$file" on node1 'keyferry clients create local --slot web --on-nodes --owner nobody --yes'
+	on node3 "$sign" | on node1 'openssl dgst -sha256 -verify tls.der -keyform der -signature /dev/stdin /etc/os-release'
+	fails on node3 "runuser -u daemon -- cat $file"
+	fails on node3 'runuser -u nobody -- cat /run/keyferry/codes/clients.d/0.json'
+
+	# The agent outlives the daemon, and systemd replaces one that was killed.
+	agent=$(main_pid node3 keyferry-agent)
+	on node3 "systemctl stop keyferry; $sign >/dev/null; systemctl start keyferry; $sign >/dev/null"
+	[ "$(main_pid node3 keyferry-agent)" = "$agent" ]
+	on node3 'systemctl kill --signal=KILL keyferry-agent'
+	await on node3 "$sign >/dev/null"
+	await slot_is node3 web active
+
+	on node1 'keyferry clients remove local --yes'
+	await on node3 "[ ! -e $file ]"
+}
+
 # The client runs beside a node, and leaves nothing for the later steps.
 client_of_the_cluster_signs() {
 	local pin before as='runuser -u nobody --'

@@ -32,6 +32,7 @@ func TestContents(t *testing.T) {
 	for _, want := range []string{
 		`-rwxr-xr-x root/root .* \./usr/bin/keyferry`,
 		`-rwxr-xr-x root/root .* \./usr/bin/keyferry-hsm-worker`,
+		`-rw-r--r-- root/root .* \./usr/lib/keyferry/keyferry-node-pkcs11.so`, `systemd/system/keyferry-agent.service`,
 		`-rw-r----- root/keyferry .* \./etc/keyferry/keyferry.toml`,
 		`drwxr-xr-x root/root .* \./etc/keyferry/restart.d/`,
 		`systemd/system/keyferry.service`, `man1/keyferry.1.gz`, `man1/keyferry-slots-create.1.gz`,
@@ -65,6 +66,7 @@ func TestArchive(t *testing.T) {
 			t.Errorf("the archive has no program %s", name)
 		}
 	}
+	contains(t, files, "_amd64/keyferry-node-pkcs11.so\n", "_amd64/systemd/keyferry-agent.service\n")
 }
 
 func TestCopyright(t *testing.T) {
@@ -146,6 +148,19 @@ func TestUnit(t *testing.T) {
 	}
 	contains(t, text, "\nReadWritePaths=-/etc/tpm2_pkcs11\n")
 	// An exposure of 100 is no protection at all. The unit explains what it leaves off.
+	analyze(t, "security", "--offline=true", "--threshold=30", unit)
+}
+
+func TestAgentUnit(t *testing.T) {
+	t.Parallel()
+	b := thePackage(t)
+	unit := filepath.Join(t.TempDir(), "keyferry-agent.service")
+	text := strings.ReplaceAll(read(t, b.root.path("usr/lib/systemd/system/keyferry-agent.service")), "=/"+program, "="+b.root.path(program))
+	must(t, os.WriteFile(unit, []byte(text), 0o644))
+
+	if out := analyze(t, "verify", "--man=no", "--recursive-errors=no", unit); strings.Contains(out, "keyferry-agent.service") {
+		t.Error(out)
+	}
 	analyze(t, "security", "--offline=true", "--threshold=30", unit)
 }
 

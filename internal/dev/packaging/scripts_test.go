@@ -19,7 +19,7 @@ case "${0##*/} $*" in
 *=FragmentPath*) echo "${UNIT-/lib/systemd/system/keyferry.service}" ;;
 *=ExecStart*) echo "{ path=/usr/bin/keyferry ; argv[]=/usr/bin/keyferry serve$FLAGS ; ignore_errors=no }" ;;
 "runuser -u keyferry -- /usr/bin/keyferry forecast --check") exit "${CHECK-0}" ;;
-*" try-restart "*) [ -n "$POLICY" ] || : >"$ROOT/restarted"; exit "${START-0}" ;;
+*" try-restart keyferry.service") [ -n "$POLICY" ] || : >"$ROOT/restarted"; exit "${START-0}" ;;
 "systemctl is-enabled "*) echo "${ENABLED-enabled}" ;;
 "systemctl --quiet is-active "*) [ "${ACTIVE-active}" = active ] ;;
 stat*) echo keyferry ;;
@@ -56,8 +56,9 @@ func TestScriptsDecide(t *testing.T) {
 	const (
 		nodeKey = "var/lib/keyferry/node.key"
 		member  = "var/lib/keyferry/member.json"
-		restart = "INVOKE try-restart keyferry.service"
-		stop    = "INVOKE stop keyferry.service"
+		agent   = "INVOKE try-restart keyferry-agent.service"
+		restart = agent + "; INVOKE try-restart keyferry.service"
+		stop    = "INVOKE stop keyferry.service keyferry-agent.service"
 		disable = "systemctl disable keyferry.service"
 	)
 	running := []string{systemd, nodeKey}
@@ -70,12 +71,12 @@ func TestScriptsDecide(t *testing.T) {
 		{"over a saved configuration", event{rpm: installation.rpm}, []string{member, "etc/keyferry/keyferry.toml.rpmsave"}, "", "1. mv ", ""},
 		{"behind another program", installation, []string{"usr/local/bin/keyferry"}, "", "hides the program", ""},
 		{"harmless", upgrading, running, "", "Keyferry was restarted", restart},
-		{"objections", upgrading, running, "CHECK=3", "NOT restarted", ""},
-		{"no answer", upgrading, running, "CHECK=1", "NOT restarted", ""},
-		{"stopped", upgrading, running, "PID=0", "is not running", ""},
-		{"masked", upgrading, running, "LOAD=masked", "NOT restarted", ""},
-		{"another unit", upgrading, running, "UNIT=/etc/systemd/system/keyferry.service", "NOT restarted", ""},
-		{"another configuration", upgrading, running, "FLAGS= --config /srv/k.toml", "NOT restarted", ""},
+		{"objections", upgrading, running, "CHECK=3", "NOT restarted", agent},
+		{"no answer", upgrading, running, "CHECK=1", "NOT restarted", agent},
+		{"stopped", upgrading, running, "PID=0", "is not running", agent},
+		{"masked", upgrading, running, "LOAD=masked", "NOT restarted", agent},
+		{"another unit", upgrading, running, "UNIT=/etc/systemd/system/keyferry.service", "NOT restarted", agent},
+		{"another configuration", upgrading, running, "FLAGS= --config /srv/k.toml", "NOT restarted", agent},
 		{"policy-rc.d", event{dpkg: upgrading.dpkg}, running, "POLICY=101", "policy-rc.d does not allow", restart},
 		{"the restart fails", upgrading, running, "START=1", "FAILED", restart},
 		{"it ends after the restart", upgrading, running, "ACTIVE=activating", "FAILED", restart},

@@ -27,6 +27,8 @@ var explanations = map[*Kind]string{
 		"If the slot is in another mode, Keyferry delivers its code only if the application also has the option `--manual-codes`. " +
 		"If the application gets that code in another way, such as from its own configuration, take the slot out of this application's settings. " +
 		"Then add a second application for that slot, without `--codes`.",
+	clientNotServed: "The client [runs on the nodes](clients.md#clients-on-the-nodes), and *node* has failed to connect it. The alert names the cause, " +
+		"such as a missing user or an agent that is not running. Remove that cause: the node tries again every few seconds.",
 	approvalWaiting: "Somebody has started an action for which a policy requires approval. " +
 		"[Approve or reject the request](../guides/people-and-approvals.md#request-and-approve) in WebConf, under \"Approvals\". " +
 		"You get this kind only as a notification: the list of alerts does not show it.",
