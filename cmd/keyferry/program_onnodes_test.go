@@ -15,14 +15,14 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // A programNode is a node on which programs use the client "ca" through Keyferry's module. Its daemon starts its agent.
 type programNode struct {
 	*deviceNode
-	library string // Keyferry's module
-	codes   string
+	library string     // Keyferry's module
 	keys    *[]toolKey // of the whole test
 }
 
@@ -38,7 +38,16 @@ func startProgramNode(t *testing.T, name, library string, keys *[]toolKey) *prog
 	n := &deviceNode{name: name, module: soft}
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) { c.CodesDir = codes })
 	n.start()
-	return &programNode{deviceNode: n, library: library, codes: codes, keys: keys}
+	return &programNode{deviceNode: n, library: library, keys: keys}
+}
+
+func buildNodeModule(t *testing.T) string {
+	testenv.Large(t)
+	library := filepath.Join(t.TempDir(), "keyferry-node-pkcs11.so")
+	if out, err := exec.CommandContext(t.Context(), "../../pkcs11/build", library, "-DON_NODE").CombinedOutput(); err != nil {
+		t.Fatalf("building the module: %v\n%s", err, out)
+	}
+	return library
 }
 
 func (n *programNode) joinVia(member *programNode) {
@@ -134,11 +143,7 @@ func (n *programNode) hasAll(keys int) {
 // on each node, on a later one, and after a restore.
 func TestMainJobOnNodes(t *testing.T) {
 	t.Parallel()
-	testenv.Large(t)
-	library := filepath.Join(t.TempDir(), "keyferry-node-pkcs11.so")
-	if out, err := exec.CommandContext(t.Context(), "../../pkcs11/build", library, "-DON_NODE").CombinedOutput(); err != nil {
-		t.Fatalf("building the module: %v\n%s", err, out)
-	}
+	library := buildNodeModule(t)
 
 	var keys []toolKey
 	start := func(name string) *programNode { return startProgramNode(t, name, library, &keys) }
@@ -199,6 +204,10 @@ func TestMainJobOnNodes(t *testing.T) {
 	first.must("", "slots", "sync", "ca", "--sync", "automatic")
 	fourth := start("node4")
 	fourth.joinVia(first)
+	if _, err := os.Stat(fourth.client().Setup.PINFile); err == nil {
+		t.Error("a node without the slot has the PIN")
+	}
+
 	fourth.must("", "slots", "create", "ca")
 	fourth.hasAll(len(keys) + others)
 	onFourth := fourth.through(fourth.program())
@@ -220,4 +229,54 @@ func TestMainJobOnNodes(t *testing.T) {
 	fresh.hasAll(len(keys) + others)
 	fresh.must("", "clients", "new-code", "ca", "--yes")
 	fresh.through(fresh.program()).signs(keys...)
+}
+
+// TestClientOnOneNode covers what can go wrong: a missing user, a refused call, an old PIN, a closed and a revoked client.
+func TestClientOnOneNode(t *testing.T) {
+	t.Parallel()
+	var keys []toolKey
+	n := startProgramNode(t, "node1", buildNodeModule(t), &keys)
+	n.must("", "init", "--name", "pki")
+	n.must("", "slots", "create", "ca")
+
+	n.refuses("cannot use it", "", "clients", "create", "ca", "--slot", "ca", "--on-nodes", "--owner", "no-such-user")
+	alert := func(p situation.Problem) bool {
+		return p.Kind == "client_not_served" && strings.Contains(p.Remedy, `no user "no-such-user"`)
+	}
+	if problems := n.problems(); !slices.ContainsFunc(problems, alert) {
+		t.Errorf("no alert names the user: %+v", problems)
+	}
+
+	n.must("", "clients", "change", "ca", "--owner", "")
+	n.createWithTool()
+	n.must("", "clients", "create", "ca", "--slot", "ca", "--on-nodes", "--if-not-exists")
+
+	fails := func(m *machine, with string, args ...string) {
+		t.Helper()
+		out, err := m.command("pkcs11-tool", append([]string{"--module", m.Module, "--login", "--pin", "env:PIN"}, args...)...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), with) {
+			t.Errorf("pkcs11-tool %v: %v, want %s in:\n%s", args, err, with, out)
+		}
+	}
+	sign := []string{"--sign", "--id", keys[0].id, "-m", "ECDSA-SHA256", "--input-file", "message"}
+
+	old := n.program()
+	fails(old, "C_DestroyObject", "--delete-object", "--type", "privkey", "--id", keys[0].id)
+	n.prints(`does not have the right "delete"`, "clients", "show", "ca")
+
+	n.must("", "clients", "new-code", "ca", "--yes")
+	current := n.program()
+	fails(old, "CKR_PIN_INCORRECT", sign...)
+	n.through(current).signs(keys...)
+
+	n.must("", "clients", "close", "ca")
+	fails(current, "C_Sign", sign...)
+	n.prints("the client ca is closed", "clients", "show", "ca")
+
+	setup := n.client().Setup
+	n.must("", "clients", "remove", "ca", "--yes")
+	n.until("the PIN file and the socket are gone", func() bool {
+		left, err := os.ReadDir(filepath.Dir(setup.PINFile))
+		return err == nil && len(left) == 0
+	})
 }

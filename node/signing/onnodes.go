@@ -62,7 +62,8 @@ func copiesAutomatically(slot fsm.Slot) bool {
 
 // NodeWarnings returns a sentence for each node on which programs cannot use a client on the nodes.
 func NodeWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
-	if c.InDoubt() || s.SigningClients[c.Name].Code.Hash == "" { // the second waits for approval
+	_, added := s.SigningClients[c.Name] // otherwise it waits for approval
+	if !added || c.InDoubt() {
 		return nil
 	}
 

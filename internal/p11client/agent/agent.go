@@ -53,8 +53,9 @@ type Config struct {
 	// start, and leaves systemd to that command.
 	Ready func()
 
-	piped *enrollment     // the credential, if it came from a pipe
-	dial  failover.Dialer // for tests
+	onNode bool            // see NodeDir
+	piped  *enrollment     // the credential, if it came from a pipe
+	dial   failover.Dialer // for tests
 }
 
 type agent struct {
@@ -179,7 +180,8 @@ func (a *agent) reloadLocked() {
 	if errors.Is(err, fs.ErrNotExist) && a.Credential == "" { // a credential may be gone for a moment while it is replaced
 		err = nil
 	}
-	if err != nil && a.loadErr == nil {
+	revoked := a.onNode && errors.Is(err, fs.ErrNotExist) // the agent is about to be stopped
+	if err != nil && a.loadErr == nil && !revoked {
 		a.Log.Error("the enrollment cannot be used", "error", err)
 	}
 

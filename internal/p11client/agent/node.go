@@ -166,6 +166,7 @@ func (d NodeDir) follow(ctx context.Context, config Config, agents map[int]*node
 func (d NodeDir) start(ctx context.Context, config Config, slotID int) *nodeAgent {
 	config.Credential = filepath.Join(string(d), CredentialName(slotID))
 	config.Socket = d.Socket(slotID)
+	config.onNode = true
 	config.Ready = func() {}
 
 	ctx, stop := context.WithCancel(ctx)

@@ -40,13 +40,15 @@ type Clients struct {
 	deps  Dependencies
 	codes *codefiles.Files
 
+	failing map[string]time.Time // since when each client fails; only Follow uses it
+
 	mu          sync.Mutex
 	credentials map[string]storedCredential // by the hash of the PIN; nil until they are loaded
 }
 
 // New returns the Clients of a node. Follow does the work.
 func New(h *acts.Host, deps Dependencies) *Clients {
-	return &Clients{h: h, deps: deps, codes: codefiles.New(deps.CodesDir, h.Name(), h.Write)}
+	return &Clients{h: h, deps: deps, codes: codefiles.New(deps.CodesDir, h.Name(), h.Write), failing: map[string]time.Time{}}
 }
 
 // recheckInterval is the time after which a failed step is repeated, and a lost file or agent is noticed.
@@ -156,8 +158,25 @@ func (c *Clients) enroll(ctx context.Context, client fsm.SigningClient, stored a
 	return c.report(ctx, client, enrollmentOf(credential), nil)
 }
 
+// lasts reports whether a client has failed for long enough that it was tried again. A busy node may just have answered too late.
+func (c *Clients) lasts(client string, problem error) bool {
+	if problem == nil {
+		delete(c.failing, client)
+		return false
+	}
+
+	if c.failing[client].IsZero() {
+		c.failing[client] = time.Now()
+	}
+	return time.Since(c.failing[client]) >= recheckInterval/2
+}
+
 // report sends this node's enrollment and its problem, unless the cluster has both.
 func (c *Clients) report(ctx context.Context, client fsm.SigningClient, own fsm.NodeAgent, problem error) error {
+	if lasts := c.lasts(client.Name, problem); problem != nil && !lasts {
+		return nil
+	}
+
 	if problem != nil {
 		own.Problem = acts.Clip(acts.Line(problem.Error()), fsm.MaxAgentProblem-len("..."))
 	}
@@ -172,7 +191,7 @@ func (c *Clients) report(ctx context.Context, client fsm.SigningClient, own fsm.
 }
 
 // readyLimit bounds the wait for the nodes after a client was added, or got a new PIN.
-const readyLimit = 15 * time.Second
+const readyLimit = 20 * time.Second
 
 // Await waits until each node of a client that answers serves it, or has reported why it cannot.
 func (c *Clients) Await(ctx context.Context, name string) {

@@ -22,7 +22,9 @@ func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
 
 	row("Module", cmp.Or(setup.Module, words.NoNodeModule))
 	row("Token", setup.Token)
-	row("Slot ID", setup.SlotID)
+	if !c.Created.IsZero() { // otherwise it waits for approval, and has none yet
+		row("Slot ID", setup.SlotID)
+	}
 	row("PIN file", setup.PINFile+", for "+fsm.PINReaders(c.Owner))
 	if setup.Socket != "" {
 		row("Environment", "KEYFERRY_CLIENT_SOCKET="+setup.Socket)
