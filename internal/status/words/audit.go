@@ -188,7 +188,7 @@ var actWords = map[string]string{
 	"notification.test":    "Test message sent",
 	"node.unseal":          "Node key unsealed",
 	"slot.rotate":          "Generated code replaced",
-	"slot.try-code":        "Stored code checked",
+	"slot.try-code":        "Authentication code checked",
 	"slot.test":            "HSM tested again",
 	"slot.rotation":        "Schedule for replacing codes set",
 	"slot.sync":            "Key synchronization changed",
