@@ -29,7 +29,7 @@ type NewSlot struct {
 	// Mode is required. It says who has the code: only the node (fsm.Generated), only users (fsm.Manual), or both ("kept", for
 	// an existing token, or for a new one in a slot that has such a token).
 	Mode   string `json:"mode"`
-	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual or kept mode, or the current code of an existing token
+	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual or stored mode, or the current code of an existing token
 	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
 	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
 	// show it. So one request takes over a token on its node, and extends the slot on all others.

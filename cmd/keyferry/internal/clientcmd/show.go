@@ -31,7 +31,8 @@ func signingShow(a *base.App) *cobra.Command {
 
 			row("Record", recordWords(c.SigningClient))
 			row("Valid until", c.Until.Local().Format(time.DateTime))
-			switch m := c.Machine; {
+			m := c.Machine
+			switch {
 			case c.OnNodes:
 				row("Runs on", cmp.Or(strings.Join(c.ReadyNodes(), ","), "no node"))
 				setupRows(c.SigningClient, c.Setup, row)
