@@ -296,7 +296,7 @@ test-install: $(if $(DEB),,deb) ## Release: the package under a real systemd, on
 		$$([ $$(id -u) = 0 ] || echo sudo) packaging/installtest/run $(if $(KEEP),--keep) $(or $(DEB),$(DIST)/keyferry_*.deb) $(OLD_DIR)/keyferry $(ROOTS) $$suite || exit; \
 	done
 
-test-dogtag: deps-demo build ## Other-programs: Debian 11's Dogtag, in a machine of its own, issues certificates through a PKCS#11 client while a node is killed; needs root or sudo
+test-dogtag: deps-demo build ## Other-programs: Debian 11's Dogtag, in a machine of its own, issues certificates as a client on the nodes while its own is killed; needs root or sudo
 	@.ci/install systemd-container mmdebstrap debian-archive-keyring iproute2 procps curl jq
 	@mkdir -p $(ROOTS)
 	$$([ $$(id -u) = 0 ] || echo sudo) packaging/dogtagtest/run bin $(ROOTS)

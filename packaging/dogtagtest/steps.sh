@@ -1,12 +1,13 @@
 # shellcheck shell=bash disable=SC2154 # run and machines.sh set the other variables
-# The steps of the test. Dogtag runs in the machine "ca". The nodes and the agent run beside it, on the loopback of the test's namespace.
+# The steps of the test. Dogtag runs in the machine "ca". That has the agent's sockets of node1, so Dogtag is a program on that node.
+# The nodes run beside it, on the loopback of the test's namespace.
 
 manual=$here/../../docs/reference/program-settings.md
 work=/run/test # in the test's own /run, so that the paths of sockets are short
-pin='pin-of-dogtag'
+pin=
+codes= # of node1
 password=Secret.123 # of Debian's example configuration
 demo=
-agent=
 
 # recipe TEXT prints the block of the manual that has a text.
 recipe() {
@@ -31,8 +32,12 @@ boot_the_machine() {
 	find "$root"/lib* "$libraries" -maxdepth 1 -lname '/*' | while read -r link; do
 		ln -sfnr "$root$(readlink "$link")" "$link"
 	done
-	"$here/../../pkcs11/build" "$root/usr/lib/keyferry/keyferry-pkcs11.so" --sysroot="$root" -B"$libraries" -L"$libraries"
+	"$here/../../pkcs11/build" "$root/usr/lib/keyferry/keyferry-node-pkcs11.so" -DON_NODE --sysroot="$root" -B"$libraries" -L"$libraries"
+
+	mkdir "$root/srv/codes"
+	mount --bind "$codes" "$root/srv/codes"
 	boot ca
+	on ca 'mkdir /run/keyferry; ln -s /srv/codes /run/keyferry/codes'
 }
 
 start_three_nodes() {
@@ -43,21 +48,13 @@ start_three_nodes() {
 	await test -e $work/ready.json
 }
 
-enroll_the_machine() {
+connect_dogtag() {
 	local command
+	keyferry 1 clients remove demo-client --yes # its token has the same label
 
-	# The agent's socket is at its usual path, both here and in the machine.
-	mkdir /run/keyferry-client "$machines/ca/srv/agent"
-	mount --bind "$machines/ca/srv/agent" /run/keyferry-client
-	on ca 'ln -s /srv/agent /run/keyferry-client'
-	"$bin/keyferry-client" agent --dir $work/client --socket /run/keyferry-client/agent.sock &
-	agent=$!
-	await test -S /run/keyferry-client/agent.sock
-
-	printf %s $pin >$work/pin
 	read -ra command < <(recipe 'clients create dogtag')
-	keyferry 1 "${command[@]:1}" --yes | grep -oE 'kfc_\w+' | sed -n 1p >$work/code
-	"$bin/keyferry-client" enroll --dir $work/client --pin-file $work/pin <$work/code
+	pin=$(keyferry 1 "${command[@]:1}" --yes -o json | jq -r .pin)
+	codes=$(readlink $work/demo/node1/codes)
 }
 
 create_the_directory_server() {
@@ -106,7 +103,7 @@ issue() {
 	openssl verify -CAfile $work/ca.pem -verify_hostname "$1" $work/issued.pem
 }
 
-issue_20_certificates_while_a_node_is_killed() {
+issue_20_certificates_while_its_node_is_killed() {
 	local number victim killer
 	victim=$(jq '.nodes[0].pid' $work/ready.json)
 	openssl genpkey -algorithm RSA -out $work/host.key
@@ -132,15 +129,11 @@ restart_dogtag_without_that_node() {
 }
 
 show_logs() {
-	"$bin/keyferry-client" status --dir $work/client
+	cat $work/demo/agents.log
 	[ -z "${leader[ca]:-}" ] || on ca 'journalctl --no-pager --lines=200; tail -n 200 /var/log/pki/*.log /var/log/pki/pki-tomcat/ca/debug*'
 }
 
 stop_cluster() {
-	local process
-	for process in $agent $demo; do
-		kill "$process"
-		wait "$process"
-	done
-	umount /run/keyferry-client
+	[ -z "$demo" ] || { kill "$demo" && wait "$demo"; }
+	umount "$machines/ca/srv/codes"
 }
