@@ -27,6 +27,8 @@ var clientActions = []action{
 		}},
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, run: (*world).clientRename,
 		when: func(w *world, t target) bool { return clientSees(w, t) && !t.k.hasIssuerID() }},
+	{name: "client-set-subject", weight: 2, takes: aKey | aNumber, run: (*world).clientSetSubject,
+		when: func(w *world, t target) bool { return w.program.setsSubjects() && clientSees(w, t) }},
 	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: (*world).clientCertify,
 		when: func(w *world, t target) bool { return clientSees(w, t) && t.k.certs == "" }},
 	{name: "client-remove-certificate", weight: 3, takes: aKey, run: (*world).clientUncertify,

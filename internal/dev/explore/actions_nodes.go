@@ -347,4 +347,5 @@ func (w *world) rollBack(earlier *record) {
 		}
 	}
 	w.record, w.drillMissed = earlier, w.drilled
+	w.forgetSubjects()
 }

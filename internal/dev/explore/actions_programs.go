@@ -59,6 +59,8 @@ func (c call) describe() string {
 			id += fmt.Sprintf(" --set-id %x", c.NewID)
 		}
 		return id + " # and set the label " + c.Label + ", for each object of the key"
+	case setSubject:
+		return id + fmt.Sprintf(" # set CKA_SUBJECT of the private key to %x", c.Subject)
 	case certify:
 		return "--write-object certificate.der --type cert --label " + c.Label + " " + id + " # and delete the earlier one"
 	case block, unblock:

@@ -208,6 +208,7 @@ func (w *world) tokenReturned(m *machine, slot string) error {
 	}
 
 	w.doubt(w.keys...)
+	w.forgetSubjects()
 	if !m.open(slot) { // learn does the rest when it opens
 		return nil
 	}

@@ -103,6 +103,7 @@ func (w *world) onlyKeysChangedSince(was *snapshot) bool {
 // restoreSnapshots returns machines to the snapshot, and starts them.
 func (w *world) restoreSnapshots(machines ...*machine) error {
 	w.doubt(w.keys...)
+	w.forgetSubjects()
 	w.faulted = true
 	follows := len(machines) == 1 && len(w.members) > 1 && w.canRollBackTokens(machines[0]) // the others keep the current names
 	for _, m := range machines {
@@ -229,6 +230,7 @@ func (w *world) canRollBackTokens(m *machine) bool {
 // rollBackTokens restores the tokens of the slots from an old copy, as a vendor's tool would. No other node may follow their old names.
 func (w *world) rollBackTokens(t target) error {
 	w.doubt(w.keys...)
+	w.forgetSubjects()
 	w.faulted = true
 	t.m.kill()
 	w.note("%s: the HSM returns to its snapshot, and the machine does not", t.node)

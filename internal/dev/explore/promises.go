@@ -73,7 +73,7 @@ var promises = []func(*world, *view) error{
 	(*world).checkLosses, (*world).checkProtections, (*world).checkEscrow, (*world).checkExported,
 	(*world).checkCopies, (*world).checkPresent, (*world).checkExpected, (*world).checkOrders, (*world).checkLastBackups,
 	(*world).checkExpiry, (*world).checkDrillAlert, (*world).checkAudit, (*world).checkSettings, (*world).checkDomain, (*world).checkLists,
-	(*world).checkWipe, (*world).checkAlerts,
+	(*world).checkWipe, (*world).checkSubjects, (*world).checkAlerts,
 }
 
 // checkPresent: a key that is "present" signs there, with its current names and certificates.

@@ -121,6 +121,7 @@ type key struct {
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
 	placeholder string // the SHA-256 of the last one that it has got
+	subject     string // of its private key, in DER, as a client has set it; empty if none is promised
 
 	lost, fallback entry // lost is its latest entry that no token has kept; fallback is the earlier entry that became current instead
 
@@ -160,6 +161,7 @@ func (k *key) revive() {
 	k.vanished = false
 	k.deleted = false
 	k.unsure = true
+	k.subject = "" // the copy may be older than the change
 }
 
 func (r *record) key(number int) *key {

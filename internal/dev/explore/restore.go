@@ -148,6 +148,7 @@ func (w *world) loseCluster(d *disaster) (err error) {
 	w.stranded = nil
 	w.forked = true
 	w.restored = true
+	w.forgetSubjects()
 	for _, k := range w.keys {
 		k.request = ""
 		k.waits = false

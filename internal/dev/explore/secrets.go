@@ -18,8 +18,8 @@ const proofPrefix = "keyferry-secretAES"
 // unfit has the actions that are not for a kind of key. HTTPS clients, and the one that is limited to a key, have no right for AES.
 var unfit = map[string][]string{
 	symmetric: {"certify", "import-certificate", "program-certify", "client-certify", "set-purpose", "take-issuer-id", "move-label",
-		"grant-key", "request-key", "replace-credential"},
-	frozen: {"rename-key", "client-rename", "program-rename", "take-issuer-id", "move-label"},
+		"grant-key", "request-key", "replace-credential", "client-set-subject"},
+	frozen: {"rename-key", "client-rename", "program-rename", "take-issuer-id", "move-label", "client-set-subject"},
 }
 
 // forMasters has the only actions for a master escrow key.

@@ -35,6 +35,8 @@ type held struct {
 	objects int    // certificates with its ID, also those of issuers
 	taken   bool   // a program with only the slot's code can extract it; see session.takes
 	sealed  bool   // it is not extractable
+
+	privateSubject string
 }
 
 func (t token) has(k *key) bool {
@@ -64,7 +66,8 @@ func tokenOf(keys []foundKey) token {
 		if verifies(k.Public, k.Signature) {
 			name = digest(k.Public)
 		}
-		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, string(k.Subject), ca, len(k.Certificates), k.Taken, k.Sealed}
+		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, string(k.Subject), ca, len(k.Certificates),
+			k.Taken, k.Sealed, string(k.PrivateSubject)}
 	}
 
 	return t

@@ -36,6 +36,7 @@ type call struct {
 	Kind        string // of a new key
 	Private     []byte // of a new key, in PKCS #8; without it, the token generates one
 	NewID       []byte
+	Subject     []byte // in DER
 	Certificate []byte
 	Envelope    *envelope
 }
@@ -73,6 +74,8 @@ type foundKey struct {
 	Taken        bool // a key of this program wraps it
 	Sealed       bool
 	Envelope     *envelope
+
+	PrivateSubject []byte
 }
 
 // serveCalls answers the calls on standard input and exits, if this process is a child.
@@ -172,6 +175,8 @@ func (s session) do(c call) ([]foundKey, error) {
 			names = append(names, attribute(pkcs11.CKA_ID, c.NewID))
 		}
 		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return s.p.SetAttributeValue(s.h, o, names) })
+	case setSubject:
+		return nil, s.setSubject(c)
 	case freeze:
 		return nil, s.each(c.ID, []uint{pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_PRIVATE_KEY}, nil, func(o pkcs11.ObjectHandle) error {
 			if _, err := s.p.CopyObject(s.h, o, []*pkcs11.Attribute{attribute(pkcs11.CKA_MODIFIABLE, false)}); err != nil {
@@ -294,6 +299,7 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 
 		extractable, _ := s.value(o, pkcs11.CKA_EXTRACTABLE) // a client need not see it
 		k := foundKey{Label: string(label), ID: id, Taken: !s.idle && s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
+		k.PrivateSubject, _ = s.value(o, pkcs11.CKA_SUBJECT) // a secret key has none
 		if !s.idle && i >= private {
 			k.Public = s.proof(o)
 			k.Signature = k.Public
