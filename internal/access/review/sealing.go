@@ -234,7 +234,7 @@ func (c *comparison) listBroughtSeals(label string) {
 		key.Extractable = true
 		_, ordered := fsm.SealOrderOf(c.After, label, key)
 		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal && act.Act != "key.import" // the settings may cover its type; see listNewKeySeal
-		restored := act.Act != "key.import" && fsm.WasSealed(c.After, label, k.Fingerprint) // a key file gets no order from its history
+		restored := act.Act != "key.import" && fsm.WasSealed(c.After, label, k.Fingerprint)    // a key file gets no order from its history
 		if ordered || unknown || restored {
 			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
 		}
