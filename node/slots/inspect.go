@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -81,13 +82,17 @@ func (s *Slots) Inspect(ctx context.Context, actor fsm.Actor, t ExistingToken) (
 	}
 
 	var found Inspection
+	var from []string
 	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.try-code", Object: "slot/" + n.Label,
 		Detail: fmt.Sprintf("token %s on node %s, to count its keys before a takeover", rec.Serial, s.h.Name())}
 	err = s.h.Acts.Do(ctx, act, func() (err error) {
-		found, err = s.countKeys(ctx, mod, rec, n.Code)
+		found, from, err = s.countKeys(ctx, mod, rec, n.Code)
 		return err
 	})
 	if err != nil {
+		return Inspection{}, err
+	}
+	if err := checkOriginAccess(s.h.State(), s.h.Name(), rec, from); err != nil {
 		return Inspection{}, err
 	}
 
@@ -97,26 +102,28 @@ func (s *Slots) Inspect(ctx context.Context, actor fsm.Actor, t ExistingToken) (
 	return found, nil
 }
 
-// countKeys reads the token of rec.
-func (s *Slots) countKeys(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte) (Inspection, error) {
+// countKeys reads the token of rec. It also returns the IDs of the slots that its keys come from.
+func (s *Slots) countKeys(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte) (Inspection, []string, error) {
 	s.adopting.Lock()
 	defer s.adopting.Unlock()
 	if err := s.checkUnused(rec.Module, rec.Serial); err != nil { // again, because the logout would close a slot
-		return Inspection{}, err
+		return Inspection{}, nil, err
 	}
 
 	token := mod.Token(rec.Serial)
 	if err := token.Login(ctx, code, true); err != nil {
-		return Inspection{}, codeError(rec.Slot, err)
+		return Inspection{}, nil, codeError(rec.Slot, err)
 	}
 
 	objects, err := token.Objects(ctx, 0, true)
 	if err = errors.Join(err, token.Logout(context.WithoutCancel(ctx))); err != nil {
-		return Inspection{}, fmt.Errorf("reading the keys of token %s: %w", rec.Serial, err)
+		return Inspection{}, nil, fmt.Errorf("reading the keys of token %s: %w", rec.Serial, err)
 	}
 
+	state := s.h.State()
+	keys := keyforms.Held(objects, state.Protocol())
 	found := Inspection{Counted: true}
-	for _, key := range keyforms.Held(objects, s.h.State().Protocol()) {
+	for _, key := range keys {
 		found.Keys++
 		if key.Obstacle == "" {
 			found.Copyable++
@@ -125,7 +132,26 @@ func (s *Slots) countKeys(ctx context.Context, mod *hsm.Module, rec seatRecord, 
 		}
 	}
 	slices.Sort(found.staying)
-	return found, nil
+	return found, origins(state, rec, slices.Collect(maps.Keys(keys))), nil
+}
+
+// checkOriginAccess refuses the count if the cluster would refuse the takeover, because the keys come from a slot in which the actor may
+// not work. The cluster cannot do that here, because only the login shows the origins.
+func checkOriginAccess(s *fsm.State, node string, rec seatRecord, from []string) error {
+	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
+		origin := s.Slots[label]
+		if label == rec.Slot || !slices.Contains(from, origin.ID()) {
+			continue
+		}
+		if fsm.Authorize(s, rec.By, node, fsm.MayManageSlots, label) == nil && origin.Refuses(rec.By) == nil {
+			continue
+		}
+
+		refusal := &fsm.Error{Code: fsm.Denied, Reason: "origin-of-others", Values: rec.By.Name + "\t" + label}
+		refusal.Message = fsm.Sentence(refusal.Reason, refusal.Values)
+		return s.ConcealRefusal(refusal, rec.By)
+	}
+	return nil
 }
 
 // showInspection adds to the review of a takeover how many keys can be copied, if its author has had them counted.
