@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access/review/local"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
@@ -52,18 +53,35 @@ func HasStoredToken(slot fsm.Slot) bool {
 	return false
 }
 
+// SameCodeAdvice is for a person who enters the code of a further token in stored mode.
+const SameCodeAdvice = "A program needs the same authentication code on all nodes, and Keyferry cannot check that."
+
 // CheckNewCode validates the code for a new token by the rules that are the same for all HSMs.
 func CheckNewCode(mode string, code []byte) error {
 	return NewSlot{Mode: mode, Code: code}.checkNewCode(0, 0)
 }
 
-// checkNewCode validates the code for a new token with some limits. One that programs use already cannot be chosen, so it may be short.
+// checkNewCode validates the code for a new token with some limits. Only the code of a takeover may be short, because nobody chooses it.
 func (n NewSlot) checkNewCode(minCode, maxCode int) error {
 	switch {
 	case n.Mode == fsm.Generated:
 		return nil
-	case n.Mode == Kept, n.extends:
+	case n.extends:
 		return tokens.CheckGivenCode(n.Code, minCode, maxCode)
+	case n.Mode == Kept:
+		return checkStoredCode(n.Code, minCode, maxCode)
 	}
 	return tokens.CheckCode(n.Code, minCode, maxCode)
+}
+
+// checkStoredCode is tokens.CheckCode for a further token in stored mode, whose code should be that of the slot's programs.
+func checkStoredCode(code []byte, minCode, maxCode int) error {
+	if err := tokens.CheckGivenCode(code, minCode, maxCode); err != nil {
+		return err
+	}
+	if err := tokens.CheckCode(code, minCode, maxCode); err != nil {
+		return acts.Refuse("%v. If the programs of the slot use a shorter one, repeat the takeover of its first token, "+
+			`with "keyferry slots create SLOT --serial NUMBER --node all"`, err)
+	}
+	return nil
 }

@@ -82,7 +82,7 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	}
 
 	if o.Mode == slots.Kept {
-		o.Notes = append(o.Notes, "Enter the authentication code that the programs of this slot use.")
+		o.Notes = append(o.Notes, "Enter the authentication code that the programs of this slot use. "+slots.SameCodeAdvice)
 	}
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")

@@ -319,6 +319,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		}
 		n.Code = code
 	case n.Mode == slots.Kept:
+		fmt.Fprintln(a.Err, slots.SameCodeAdvice)
 		code, err := a.NewCode(storedCodePrompt(n.Label))
 		if err != nil {
 			return err
@@ -329,6 +330,8 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		case lost.Mode == fsm.Shared:
 			fmt.Fprintf(a.Err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n",
 				n.Label)
+		case lost.Kept:
+			fmt.Fprintf(a.Err, "Slot %s was in stored mode before the restore, and comes back in manual mode. Choose an authentication code.\n", n.Label)
 		case lost.Mode == fsm.Manual:
 			fmt.Fprintf(a.Err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
 		case chosen == "":
