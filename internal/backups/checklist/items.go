@@ -55,6 +55,16 @@ func (f inputs) modules() (tasks []Task, summary string) {
 	return tasks, summarize(tasks, "PKCS#11 module", "not running on this node")
 }
 
+// formerMode says in which mode a slot was. The record of a lost slot counts stored mode as manual, so only its vacancies can tell.
+func formerMode(slot fsm.Slot, mode string) string {
+	stored := slices.ContainsFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Kept })
+	manual := slices.ContainsFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Mode == fsm.Manual && !v.Kept })
+	if mode == fsm.Manual && stored && !manual {
+		return "It was in stored mode, and comes back in manual mode."
+	}
+	return fmt.Sprintf("It was in %s mode.", mode)
+}
+
 func (f inputs) slots() (tasks []Task, summary string) {
 	for _, lost := range f.lostSlots() {
 		seats := slices.Collect(maps.Values(f.s.Slots[lost.Label].Seats))
@@ -62,7 +72,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		switch unready := unreadyTokens(f.s.Slots[lost.Label], lost.Mode); {
 		case len(seats) == 0:
 			t.Need = CreateSlot
-			t.Text = fmt.Sprintf("No node has a token in it. It was in %s mode.", lost.Mode)
+			t.Text = "No node has a token in it. " + formerMode(f.s.Slots[lost.Label], lost.Mode)
 		case len(unready) > 0:
 			tasks = append(tasks, unready...)
 			continue
