@@ -2,7 +2,6 @@ package base
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -143,10 +142,14 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	}
 
 	for _, node := range left {
-		_ = runOn(node, func() error { return errNotTried }) // it is in the results
+		results = append(results, NodeResult{Node: node, Error: "not tried, " + whyNotTried})
 	}
 
 	a.Result = results
+	if len(left) > 0 {
+		return fmt.Errorf("the command has not succeeded on %s, and was not tried on %s, %s. To repeat it there, use --node %s",
+			strings.Join(failed, ", "), strings.Join(left, ", "), whyNotTried, strings.Join(slices.Concat(failed, left), ","))
+	}
 	if len(failed) > 0 {
 		return WithStatus(status, fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s",
 			strings.Join(failed, ", "), strings.Join(failed, ",")))
@@ -168,7 +171,7 @@ func (a *App) keepSecrets() (forget func()) {
 // endsAll reports whether the result of one node ends the command for all nodes: after wrong usage, a declined review or a dry run.
 func (a *App) endsAll(err error) bool { return ExitStatus(err) == ExitUsage || a.Review.stopped != nil }
 
-var errNotTried = errors.New("not tried, so that a wrong authentication code does not use up an attempt on every token")
+const whyNotTried = "so that a wrong authentication code does not use up an attempt on every token"
 
 // leavesCodeUntried reports whether an error is certain not to come from a wrong code.
 func leavesCodeUntried(err error) bool {

@@ -73,7 +73,14 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 		if err := run(c, args); err != nil {
 			return err
 		}
-		fmt.Fprintf(a.Err, "Note: this leaves out %s. To do it there too, run:\n  %s\n", text.And(others), base.Printable(commandOn(c, args, others)))
+
+		advice := "To do it there too, run:"
+		if given("serial") { // a node that has got a new token can no longer take over a clone
+			advice = fmt.Sprintf("If you clone the token, take over each clone on its node:\n  %s %s --serial NUMBER\n"+
+				"If the slot is to have a key domain, create that first. To give these nodes new tokens instead of clones, run:",
+				c.CommandPath(), base.Printable(text.ShellWord(args[0])))
+		}
+		fmt.Fprintf(a.Err, "Note: this leaves out %s. %s\n  %s\n", text.And(others), advice, base.Printable(commandOn(c, args, others)))
 		return nil
 	}
 }
