@@ -81,7 +81,10 @@ func TestTakeOverOnlineCA(t *testing.T) {
 	later := b.get("/on/node3/new-slot?label=legacy")
 	later.has(t, `value="kept" checked`)
 	b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept).wants(t, http.StatusUnprocessableEntity, "that the programs of the slot use")
-	b.follow(b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept, "code", code, "again", code))
+	later.wants(t, http.StatusOK, "they need the same on all nodes")
+	short := b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept, "code", code, "again", code)
+	short.wants(t, http.StatusUnprocessableEntity, "it needs at least", "repeat the takeover")
+	succeeds(t, nodes[2].Slots.Create(t.Context(), root, slots.NewSlot{Label: "legacy", Mode: slots.Kept, Serial: info.Serial, OrNew: true, Code: []byte(code)}))
 
 	for _, n := range nodes {
 		eventually(t, n.Name()+" stores the code, and has the key that can be copied", func() bool {
@@ -99,6 +102,60 @@ func TestTakeOverOnlineCA(t *testing.T) {
 	}
 }
 
+// newKeyFile creates a key. formFor returns the fields with which a browser imports it into a slot of a node.
+func newKeyFile(t *testing.T) (fingerprint string, formFor func(n *appliance, slot string) []string) {
+	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	succeeds(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(pair)
+	succeeds(t, err)
+	public, err := x509.MarshalPKIXPublicKey(pair.Public())
+	succeeds(t, err)
+
+	return syncpkg.Key{Public: public}.Fingerprint(), func(n *appliance, slot string) []string {
+		transport, err := n.Issuing.Receiver(t.Context(), slot)
+		succeeds(t, err)
+		carried, err := hsm.Carry(transport, private, public)
+		succeeds(t, err)
+		text := base64.StdEncoding.EncodeToString
+		return []string{"ephemeral", text(carried.Ephemeral), "package_key", text(carried.PackageKey), "blob", text(carried.Blob), "public", text(public)}
+	}
+}
+
+// TestInspectTokenOfOthers: the review of a takeover does not count keys that an isolated slot has on another node.
+func TestInspectTokenOfOthers(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	a := nodes[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}
+
+	fingerprint, formFor := newKeyFile(t)
+	a.slot(t, "clone", fsm.Manual)
+	nodes[1].slot(t, "secret", fsm.Manual)
+	b.follow(b.post("/slots/clone/import-key", append(formFor(a, "clone"), "label", "signKey")...))
+	b.follow(b.post("/on/node2/slots/secret/import-key", append(formFor(nodes[1], "secret"), "label", "signKey")...))
+	eventually(t, "node2 reports the key", func() bool { return a.State().Keys["secret"]["node2"].List().Has(fingerprint) })
+
+	serial := a.State().Slots["clone"].Seats["node1"].Serial
+	_, err := a.Slots.Remove(t.Context(), root, "clone", true)
+	succeeds(t, err)
+	inspect := func() (slots.Inspection, error) {
+		return a.Slots.Inspect(t.Context(), carl, slots.ExistingToken{Label: "mine", Serial: serial, Code: []byte(testCode)})
+	}
+	if found, err := inspect(); err != nil || found.Keys != 1 {
+		t.Fatalf("before the isolation: %+v, %v", found, err)
+	}
+
+	_, err = a.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: "secret", Isolated: true}, root)
+	succeeds(t, err)
+	found, err := inspect()
+	if err == nil || found.Keys > 0 || !strings.Contains(err.Error(), `from slot "(isolated)", and "carl" may not work with its keys`) {
+		t.Errorf("after the isolation: %+v, %v", found, err)
+	}
+}
+
 // TestImportOriginal: the file of a key that cannot be copied brings it to another node, under its names.
 func TestImportOriginal(t *testing.T) {
 	t.Parallel()
@@ -108,21 +165,8 @@ func TestImportOriginal(t *testing.T) {
 	a.slot(t, "CA", fsm.Manual)
 	b := a.loggedIn(t)
 
-	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	succeeds(t, err)
-	private, err := x509.MarshalPKCS8PrivateKey(pair)
-	succeeds(t, err)
-	public, err := x509.MarshalPKIXPublicKey(pair.Public())
-	succeeds(t, err)
-	fingerprint := syncpkg.Key{Public: public}.Fingerprint()
-	fileFor := func(n *appliance, more ...string) []string {
-		transport, err := n.Issuing.Receiver(t.Context(), "CA")
-		succeeds(t, err)
-		carried, err := hsm.Carry(transport, private, public)
-		succeeds(t, err)
-		text := base64.StdEncoding.EncodeToString
-		return append(more, "ephemeral", text(carried.Ephemeral), "package_key", text(carried.PackageKey), "blob", text(carried.Blob), "public", text(public))
-	}
+	fingerprint, formFor := newKeyFile(t)
+	fileFor := func(n *appliance, more ...string) []string { return append(more, formFor(n, "CA")...) }
 
 	const path = "/slots/CA/import-key"
 	b.follow(b.post(path, fileFor(a, "label", "signKey")...))
@@ -142,6 +186,10 @@ func TestImportOriginal(t *testing.T) {
 
 	nodes[1].slot(t, "CA", fsm.Manual)
 	eventually(t, "node2 can take the file", func() bool { return strings.Contains(b.get(page).text(), "into the token of node2") })
+	b.get(page).wants(t, http.StatusOK, "The form proposes the purpose")
+	if body := b.get(page).body; strings.Contains(body, "<small>Cannot be copied: ") && strings.Contains(body, "<small>Cannot be copied</small>") {
+		t.Error("the page says twice that the key cannot be copied")
+	}
 	form := b.get(page).targetOf(t, "Import key file")
 	if r := b.post(path, fileFor(a, "label", "signKey")...); r.location() != form {
 		t.Errorf("on the node that has the key, the form leads to %q instead of %q: %s", r.location(), form, r.text())
@@ -151,7 +199,8 @@ func TestImportOriginal(t *testing.T) {
 	other, _ := wrappedKeyForm(t, nodes[1], "CA", "other", time.Now())
 	b.post(there, append(other, "original", fingerprint)...).wants(t, http.StatusUnprocessableEntity, "the file has another key")
 	b.post(there, fileFor(nodes[1], "label", "false")...).wants(t, http.StatusUnprocessableEntity, "has this key with the label")
-	b.follow(b.post(there, fileFor(nodes[1], "original", fingerprint)...)).wants(t, http.StatusOK, "The key signKey was imported on node2")
+	b.follow(b.post(there, fileFor(nodes[1], "original", fingerprint)...)).wants(t, http.StatusOK, "The key signKey was imported on node2",
+		"The backups of node1 will never contain the key", "until a backup of node2 has it")
 
 	eventually(t, "node2 reports the key", func() bool { return held("node2").Fingerprint != "" })
 	if first, second := held("node1"), held("node2"); second.Obstacle != "" || second.Label != first.Label || second.ID != first.ID || first.Obstacle == "" {

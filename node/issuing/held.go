@@ -37,6 +37,19 @@ type tokenKey struct {
 	predecessor *tokenKey          // in a rollover, the key from whose certificate its first one starts
 }
 
+// refuseAbsent names the key that this node lacks, because an action can involve several keys.
+func (i *Issuing) refuseAbsent(slot, fingerprint string) error {
+	s := i.h.State()
+	me := i.h.Name()
+	others := slices.DeleteFunc(holders(s, slot, fingerprint), func(node string) bool { return node == me })
+	if len(others) == 0 {
+		return acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", me, slot)
+	}
+
+	name := cmp.Or(s.Keys[slot][others[0]].List().Get(fingerprint).Label, acts.Short(fingerprint))
+	return acts.Refuse("%s does not have the key %s in slot %q: do this on a node that has it, such as %s", me, name, slot, others[0])
+}
+
 // find looks a key up on this node's token, by its fingerprint.
 func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (tokenKey, error) {
 	token, err := i.slots.Token(slot)
@@ -51,7 +64,7 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (tokenKey,
 
 	at := slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return keyforms.Fingerprint(k) == fingerprint && !identity.IsOwn(k.ID) })
 	if at < 0 {
-		return tokenKey{}, acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", i.h.Name(), slot)
+		return tokenKey{}, i.refuseAbsent(slot, fingerprint)
 	}
 
 	h := tokenKey{node: i, slot: slot, token: token, objects: o, key: o.Keys[at]}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // Remedies has the facts for the three ways to bring a key that cannot be copied to other nodes: a clone of its token, its original
@@ -22,10 +24,12 @@ type Remedies struct {
 
 	NewLabel  string     `json:"new_label"`           // a proposal for the label of the new key
 	NewType   string     `json:"new_type"`            // the type of the key, in the form in which a new one is requested
-	Purpose   string     `json:"purpose"`             // that of the key, which the new one gets
+	Purpose   string     `json:"purpose"`             // for the new key: that of the key, or without a certificate one that the slot allows
 	Certified bool       `json:"certified,omitempty"` // the key has a certificate, from which that of the new key can start
 	Root      bool       `json:"root,omitempty"`      // it is the key of a root CA, so the rollover needs link certificates
 	Successor *Successor `json:"successor,omitempty"` // the new key, once it has its certificate
+
+	NotAllowed bool `json:"not_allowed,omitempty"` // the slot does not allow new keys with that purpose
 }
 
 // A Successor is a key that can be copied, and whose certificate has the subject of a key that cannot.
@@ -68,7 +72,32 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 		r.Root = own.CA && own.Issuer == own.CAName
 		r.Successor = successorOf(s, slot, own)
 	}
+
+	partition := s.Slots[slot].Partition
+	if held.Class == fsm.PrivateKey && !r.Certified {
+		r.Purpose = allowedPurpose(partition, r.Purpose)
+	}
+	r.NotAllowed = !partition.Allows(fsm.NewKeyUse(r.Purpose))
 	return r
+}
+
+// allowedPurpose returns a purpose with which a slot allows new keys. It returns wanted if that is allowed, or if none is.
+func allowedPurpose(p fsm.Partition, wanted string) string {
+	for _, kind := range append([]string{wanted}, fsm.KeyKinds()...) {
+		if p.Allows(fsm.NewKeyUse(kind)) {
+			return kind
+		}
+	}
+	return wanted
+}
+
+// BackupAdvice says whose backups can get a key from its original file. k describes the key before the import.
+func (r Remedies) BackupAdvice(k coverage.KeyCoverage) string {
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(k.Nodes)), func(node string) bool {
+		return slices.Contains(k.Holders, node) || slices.Contains(r.WithoutSlot, node) || k.Nodes[node] == coverage.LeftOut
+	})
+	return fmt.Sprintf("The backups of %s will never contain the key. Keep the file until a backup of %s has it.",
+		text.And(k.Holders), cmp.Or(strings.Join(others, " or "), r.ImportOn))
 }
 
 // TypeName returns the name under which keys of a type, such as "EC P-384", are requested.

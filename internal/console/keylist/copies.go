@@ -3,6 +3,7 @@ package keylist
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
@@ -129,6 +130,14 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if _, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
 		c.Notes = append(c.Notes, "Being destroyed")
 	}
+	return c
+}
+
+// WithoutRepeats returns c without the notes that a line of Lacks begins with, for a page that shows both together.
+func (c Copies) WithoutRepeats() Copies {
+	c.Notes = slices.DeleteFunc(slices.Clone(c.Notes), func(note string) bool {
+		return slices.ContainsFunc(c.Lacks, func(line string) bool { return strings.HasPrefix(line, note+":") })
+	})
 	return c
 }
 

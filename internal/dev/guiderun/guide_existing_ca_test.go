@@ -37,7 +37,7 @@ func clonePartnerCA(w *World) {
 	node1.Must(`cp -a "$(dirname "$(grep -l PartnerCA ` + tokens + `/*/token.object)")" /mnt/clone`)
 	w.On("node2").Must("mv /mnt/clone " + tokens)
 
-	node1.Type("keyferry slots create PartnerCA --for online-ca --node node1 --serial " + serial)
+	node1.Await("keyferry slots create PartnerCA --for online-ca --yes --serial "+serial+" 2>&1 <<<"+quote(slotCode), "take over each clone on its node")
 	w.On("node2").Await("keyferry keys list", "partnerKey")
 	w.Means("7c1d09e2b54a3f86", serial)
 }
@@ -55,6 +55,13 @@ func verifyLinks(w *World) {
 	if r := node1.Try("openssl verify -CAfile ca.crt www.crt"); !r.Failed {
 		w.Errorf("the old root accepts a certificate of the new key without a link: %s", r.Output)
 	}
+}
+
+// changeStoredCode changes the code of a slot in stored mode by way of manual mode.
+func changeStoredCode(w *World) {
+	w.On("node1").Must(`keyferry slots mode PartnerCA manual --node all --yes
+		printf '%s\n' ` + quote(slotCode) + ` 'another long code' | keyferry slots change-code PartnerCA --node all --yes
+		keyferry slots mode PartnerCA stored --node all --yes <<<'another long code'`)
 }
 
 // refuses checks that a command fails on node1, and why.
@@ -76,12 +83,16 @@ func init() {
 			dryRun := w.toReal("keyferry slots create LegacyCA --serial 453cf2bfe294c9ec --dry-run")
 			refuses(w, dryRun+" <<<wrong", "is wrong; it was tried once")
 			w.On("node1").Await(dryRun+" <<<"+quote(slotCode), "0 of 4 keys can be copied")
+			refuses(w, w.toReal("keyferry slots create LegacyCA --serial 453cf2bfe294c9ec --node all <<<wrong"), "on node1, and was not tried on node2, node3")
 		}},
 		{Block: "--for online-ca", After: func(w *World) {
 			asProgram(w.On("node3"), "LegacyCA", "--list-objects")
 			w.On("node1").Type(w.toReal("keyferry slots create LegacyCA --serial 453cf2bfe294c9ec --for online-ca --node all")) // it can be repeated
 		}},
-		{Block: "keys show", Until: `keys import`},
+		{Block: "keys show", Until: `keys import`, After: func(w *World) {
+			w.On("node1").Await("keyferry keys show LegacyCA testKey", `(?s)import-certificate LegacyCA testKey FILE.*--type ec-p256 --purpose ca`)
+			w.On("node1").Await("keyferry keys show LegacyCA webkey", `(?s)has to allow new-other.*--purpose other`)
+		}},
 		{Block: "create PartnerCA", Before: clonePartnerCA, After: func(w *World) {
 			w.On("node1").Must("keyferry wait PartnerCA partnerKey --nodes 2")
 			w.On("node3").Type("keyferry slots create PartnerCA")
@@ -95,11 +106,17 @@ func init() {
 			w.On("node1").Must("keyferry wait LegacyCA ocspKey --nodes 3; keyferry wait LegacyCA webkey --nodes 3")
 			w.On("node2").Must("keyferry backup create")
 			w.On("node1").Await("keyferry keys show LegacyCA webkey", `(?s)Backup +backed up.*(node\d +present +webkey +\w+ +2 .*){3}`)
+
+			refuses(w, "keyferry keys import LegacyCA ocsp.key", `already has this key, with the label "ocspKey"`)
+			w.On("node1").Await("keyferry keys import LegacyCA ocsp.key --if-not-exists 2>&1", "Unchanged")
+			refuses(w, "openssl genpkey -algorithm ed25519 -out wrong.key; keyferry keys import LegacyCA wrong.key", "has none of the keys of slot")
 		}},
 		{Block: "keys show", Until: `(?s)Backup +backed up.*(node\d +present .*){3}`},
 		{Block: "keys create", After: func(w *World) {
 			refuses(w, "keyferry keys certify LegacyCA signKey-2027 --like testKey", "has no certificate on the token")
 			w.On("node1").Await("keyferry keys request LegacyCA signKey-2027 --like signKey | openssl req -noout -subject", "Example Legacy CA")
+			w.On("node1").Must("keyferry wait LegacyCA signKey-2027 --nodes 3")
+			w.On("node2").Await("keyferry keys certify LegacyCA signKey-2027 --like signKey 2>&1 || true", "node2 does not have the key signKey .* such as node1")
 		}},
 		{Block: "--like", After: func(w *World) {
 			refuses(w, "keyferry keys sign-request LegacyCA signKey --link webkey", "has no CA certificate")
@@ -108,5 +125,6 @@ func init() {
 		{Block: "--link", After: verifyLinks},
 		{Block: "keys accept"},
 		{Block: "--on-nodes"},
+		{Block: "slots mode", After: changeStoredCode},
 	}}
 }

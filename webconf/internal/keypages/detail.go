@@ -122,7 +122,7 @@ func ShowKey(c *base.Call, f *base.Form) error {
 // NewKeyView returns the data of a key's page.
 func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v := KeyView{Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
-	v.Key = KeyRow{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}
+	v.Key = KeyRow{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage).WithoutRepeats()}
 	v.Key.addNodes(s, false)
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), ActiveOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)

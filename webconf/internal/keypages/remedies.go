@@ -32,6 +32,9 @@ func (v KeyView) RolloverPath() string {
 	return base.PathOn(v.Node, v.Holder, paths.Slot(v.Key.Slot)+"/new-key?"+query.Encode())
 }
 
+// NewPurpose names the purpose that is proposed for the key's successor.
+func (v KeyView) NewPurpose() string { return base.KindWords[v.Remedies.Purpose] }
+
 // A LinkButton leads to the preview of a link certificate.
 type LinkButton struct {
 	Text, Path string
@@ -59,12 +62,18 @@ func (i keyImport) runOriginal(c *base.Call, f *base.Form, n issuing.NewKey, fin
 		return c.Done(paths.On(r.ImportOn, importOriginalPath(i.slot, fingerprint)), "The file has a key of this slot that cannot be copied so far.")
 	}
 
+	before, err := detailsOf(c, i.slot, fingerprint)
+	if err != nil {
+		return err
+	}
+
 	made, err := i.store(n)
 	if err != nil {
 		return c.ShowAgain(f, issuing.Field(err), err, i.show)
 	}
 
-	note := fmt.Sprintf("The key %s was imported on %s with the same label and ID. It can now be copied and backed up.", made.Label, made.Node)
+	note := fmt.Sprintf("The key %s was imported on %s with the same label and ID. It can now be copied from there. %s",
+		made.Label, made.Node, r.BackupAdvice(before.KeyCoverage))
 	if !r.Certified && i.certificates.Own != nil {
 		return finishKeyImport(c, made, note, i.certificates, i.others)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/internal/keys/keyfile"
 	"github.com/keyferry/keyferry/internal/keys/keywrap"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -64,7 +65,8 @@ a backup have the key, delete the file and its copies. If the file needs a passw
 terminal or from standard input.
 
 If the slot already has this key but cannot copy it, leave out the label. The file then goes into the token
-of a node that lacks the key, under the key's label and ID, and from there to other nodes and into backups.
+of a node that lacks the key, under the key's label and ID, and from there to other nodes and into their
+backups. The backups of a node that already had the key never contain it.
 
 With --public-key or --check-value, the file is an RSA, EC or AES key that another system has wrapped for
 the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal or .byok.`,
@@ -77,12 +79,13 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			key := file.key
 			defer clear(key.Private)
 
-			original, isOriginal := findOriginal(c.Context(), a, args[0], file)
-			if isOriginal {
-				n.Label = cmp.Or(n.Label, original.Key.Label)
-			} else if n.Label == "" {
-				return base.UsageError("name the key after the file, or with --label: programs find it by that")
+			// After an error, either the slot lacks the key, or the import reports the cause.
+			known, lookup := findInSlot(c.Context(), a, args[0], file)
+			unnamed := n.Label == ""
+			if unnamed && lookup != nil {
+				return needsLabel(args[0], lookup)
 			}
+			n.Label = cmp.Or(n.Label, known.Key.Label)
 
 			if len(key.Own) > 0 {
 				kind := issuing.KindFor(key.Own[0], n.Kind)
@@ -95,8 +98,11 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			}
 
 			return a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
-				if isOriginal && original.Remedies.ImportOn != "" {
-					return importOriginal(c.Context(), a, original, n, file, consent)
+				if unnamed && addsNothing(known, file) {
+					return fmt.Errorf("nothing was imported: slot %q already has this key, with the label %q, on %s", args[0], n.Label, text.And(known.Holders))
+				}
+				if known.Remedies != nil && known.Remedies.ImportOn != "" {
+					return importOriginal(c.Context(), a, known, n, file, consent)
 				}
 
 				fingerprint, err := importKey(c.Context(), a, args[0], n, key, file.send)

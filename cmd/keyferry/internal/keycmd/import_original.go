@@ -4,6 +4,7 @@ package keycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -12,16 +13,32 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// findOriginal returns the key of a slot that a key file is the original of. It ignores errors: either the slot lacks the key, or the
-// import reports the cause.
-func findOriginal(ctx context.Context, a *base.App, slot string, file importFile) (api.GetKeyResponse, bool) {
+var errWrapped = errors.New("a wrapped key is not looked up")
+
+// findInSlot returns the key of a slot that a key file has.
+func findInSlot(ctx context.Context, a *base.App, slot string, file importFile) (api.GetKeyResponse, error) {
 	if len(file.key.Private) == 0 { // a wrapped key opens only on the node that has its import key
-		return api.GetKeyResponse{}, false
+		return api.GetKeyResponse{}, errWrapped
 	}
 
 	fingerprint := syncpkg.Key{Public: file.key.Public.DER()}.Fingerprint()
-	d, err := api.GetKey.Call(ctx, a.Client(), api.KeyRef{Slot: slot, Key: fingerprint})
-	return d, err == nil && d.Remedies != nil
+	return api.GetKey.Call(ctx, a.Client(), api.KeyRef{Slot: slot, Key: fingerprint})
+}
+
+// needsLabel refuses a file without a label. lookup is the error of findInSlot.
+func needsLabel(slot string, lookup error) error {
+	if api.CodeOf(lookup) == api.NotFound {
+		return base.UsageError("the file has none of the keys of slot %q. To import it as a new key, add a label: programs find it by that", slot)
+	}
+	return base.UsageError("name the key after the file, or with --label: programs find it by that")
+}
+
+// addsNothing reports whether a file has neither a copy that the slot lacks, nor the first certificate of its key d.
+func addsNothing(d api.GetKeyResponse, file importFile) bool {
+	if d.Remedies != nil && d.Remedies.ImportOn != "" {
+		return false
+	}
+	return d.Certs > 0 || len(file.key.Own) == 0
 }
 
 // importOriginal sends the file to a node that lacks the key d. The certificates in the file count only if the key has none, because the
@@ -34,7 +51,8 @@ func importOriginal(ctx context.Context, a *base.App, d api.GetKeyResponse, n is
 
 	a.Result = importedKey{d.Slot, made.Label, made.Fingerprint}
 	fmt.Fprintf(a.Out, "The file has the key %s, which could not be copied. It was imported on %s with the same label and ID, "+
-		"and can now be copied and backed up.\n", base.Printable(d.Key.Label), made.Node)
+		"and can now be copied from there.\n", base.Printable(d.Key.Label), made.Node)
+	fmt.Fprintln(a.Out, d.Remedies.BackupAdvice(d.KeyCoverage))
 	if n.Escrow {
 		a.WarnOfEscrow(ctx, d.Slot, made.Fingerprint)
 	}

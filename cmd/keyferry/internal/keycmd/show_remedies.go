@@ -44,9 +44,29 @@ func cloneSteps(d api.GetKeyResponse, slot string) []string {
 	return steps
 }
 
+// rolloverHints returns what to settle before the new key is created. old is the key, as an argument.
+func rolloverHints(d api.GetKeyResponse, slot, old string) (hints []string) {
+	r := d.Remedies
+	if r.Successor != nil {
+		return nil
+	}
+
+	if d.Key.Class == fsm.PrivateKey && !r.Certified {
+		hints = append(hints, "To have the new certificate start from the current one, first import that, and show this key again:",
+			fmt.Sprintf("keyferry keys import-certificate %s %s FILE", slot, old),
+			"Otherwise check the purpose in this command, because no certificate shows it:")
+	}
+	if r.NotAllowed {
+		allow := fmt.Sprintf(`A security officer first has to allow %s in the slot, with "keyferry slots purposes".`, fsm.NewKeyUse(r.Purpose))
+		return append([]string{allow}, hints...)
+	}
+	return hints
+}
+
 // rolloverSteps returns the steps of a rollover that are left. old is the key, as an argument.
 func rolloverSteps(d api.GetKeyResponse, slot, old string) (steps []string) {
 	r := d.Remedies
+	steps = rolloverHints(d, slot, old)
 	next := text.ShellWord(r.NewLabel)
 	if r.Successor != nil {
 		next = text.ShellWord(r.Successor.Label)
