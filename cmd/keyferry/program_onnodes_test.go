@@ -251,6 +251,15 @@ func TestClientOnOneNode(t *testing.T) {
 	n.createWithTool()
 	n.must("", "clients", "create", "ca", "--slot", "ca", "--on-nodes", "--if-not-exists")
 
+	// A second client of the slot has a token with another label.
+	var second api.AddSigningClientResponse
+	n.decode(&second, "clients", "create", "second", "--slot", "ca", "--on-nodes")
+	tool := n.through(n.program())
+	tool.token = second.Setup.Token
+	tool.code = second.PIN
+	tool.signs(keys...)
+	n.must("", "clients", "remove", "second", "--yes")
+
 	fails := func(m *machine, with string, args ...string) {
 		t.Helper()
 		out, err := m.command("pkcs11-tool", append([]string{"--module", m.Module, "--login", "--pin", "env:PIN"}, args...)...).CombinedOutput()

@@ -88,6 +88,8 @@ type Welcome struct {
 
 	// Closed says why the client cannot use keys until it is opened. It is empty if the client is open, and from earlier releases.
 	Closed string `cbor:"12,keyasint,omitempty"`
+
+	Token string `cbor:"13,keyasint,omitempty"` // the label that programs see instead of Slot; only for a client on the nodes
 }
 
 // Abilities say what the HSMs of a slot can do.

@@ -79,6 +79,18 @@ func NodeWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 	return list
 }
 
+// singleCopyWarnings says if the new keys of a client on the nodes stay in one HSM, since it gets the right for that by default.
+func singleCopyWarnings(s *fsm.State, c fsm.SigningClient) []string {
+	slot := s.Slots[c.Slot]
+	switch {
+	case !c.OnNodes || !c.May(fsm.RightSingleCopies) || copiesAutomatically(slot):
+		return nil
+	case slot.Sync.Mode == fsm.Automatic:
+		return []string{fmt.Sprintf("each key that the client %s creates is in one HSM until slot %q has a second one", c.Name, c.Slot)}
+	}
+	return []string{fmt.Sprintf("each key that the client %s creates stays in one HSM at first, because slot %q does not copy keys automatically", c.Name, c.Slot)}
+}
+
 // redactAgents returns the enrollments of nodes without the hashes of their proofs.
 func redactAgents(agents map[string]fsm.NodeAgent) map[string]fsm.NodeAgent {
 	agents = maps.Clone(agents)

@@ -131,7 +131,7 @@ func (s *Signing) Standings() []Standing {
 // AllWarnings returns the Warnings, the RightWarnings and the NodeWarnings of a client.
 func (s *Signing) AllWarnings(c fsm.SigningClient) []string {
 	state := s.h.State()
-	return slices.Concat(s.Warnings(c), RightWarnings(state, c), NodeWarnings(state, c))
+	return slices.Concat(s.Warnings(c), RightWarnings(state, c), NodeWarnings(state, c), singleCopyWarnings(state, c))
 }
 
 // RightWarnings returns a sentence for each right of a client that a policy or its slot keeps it from using.
@@ -142,6 +142,9 @@ func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 	case !slot.AllowsNew(c.Uses):
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
 	case c.May(fsm.RightSingleCopies):
+	case slot.Sync.Mode == fsm.Automatic && !copiesAutomatically(slot):
+		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q has no second HSM to copy them to: "+
+			"add one, or grant the right to create single copies", c.Name, c.Slot))
 	case !copiesAutomatically(slot):
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
 			"change that, or grant the right to create single copies", c.Name, c.Slot))

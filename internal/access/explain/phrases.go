@@ -163,8 +163,8 @@ func describeClient(g access.Grant) (phrase, []string) {
 
 	if g.OnNodes {
 		p.who = "As client on each node of the slot: %s"
-		p.how = fsm.PINReaders(g.Owner) + " can read its PIN there, and can then " + rights + ", without approval, on nodes where the slot is active."
-		p.how = strings.ToUpper(p.how[:1]) + p.how[1:]
+		p.how = "Each user there who knows its PIN can " + rights + ", without approval, on nodes where the slot is active. " +
+			"The file with the PIN is for " + fsm.PINReaders(g.Owner) + "."
 	}
 
 	switch {

@@ -166,6 +166,9 @@ func (c *comparison) compareClients(label string) {
 		if client.Slot == label && then.Name == "" {
 			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
 		}
+		if client.Slot == label && then.OnNodes && client.Owner != "" && then.Owner != client.Owner {
+			c.add(Next, "Client "+name, "The user %s may have read its PIN, and keeps access until the client gets a new one.", client.Owner)
+		}
 		if client.Slot != label || !c.now.Before(client.Until) || (sameSlot && reflect.DeepEqual(client, then)) {
 			continue
 		}

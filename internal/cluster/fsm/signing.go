@@ -57,6 +57,8 @@ type SigningClient struct {
 	SlotID  int                  `json:"slot_id,omitempty" since:"8"`  // of a client on the nodes: the number of its token in the PKCS#11 module
 	Owner   string               `json:"owner,omitempty" since:"8"`    // of a client on the nodes: the user who can read its PIN file, besides root
 	Agents  map[string]NodeAgent `json:"agents,omitempty" since:"8"`   // of a client on the nodes, by node
+
+	TokenLabel string `json:"token_label,omitempty" since:"8"` // of a client on the nodes: the label of its token in the module; this never changes
 }
 
 // expired returns the refusal for a client that has expired.
@@ -239,6 +241,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	p.Contacts = nil
 	p.Copies = nil
 	p.SlotID = 0
+	p.TokenLabel = ""
 	p.Agents = nil
 	p = p.opened(ClientSwitch{}, time.Time{})
 	if c.Closed {
@@ -251,6 +254,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		if p.SlotID, err = s.freeSlotID(); err != nil {
 			return err
 		}
+		p.TokenLabel = s.freeTokenLabel(p)
 	case p.PKCS11:
 		p.Code.Until = m.Time.Add(CodeLife)
 	}

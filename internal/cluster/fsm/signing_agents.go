@@ -73,6 +73,26 @@ func (s *State) freeSlotID() (int, error) {
 	return 0, refuse("client-nodes-full", MaxSlotID+1)
 }
 
+// freeTokenLabel returns a label that no other client on the nodes has, because programs select their token by it. That is the label of
+// the slot for its first client, and else the name of the client.
+func (s *State) freeTokenLabel(p SigningClient) string {
+	taken := map[string]bool{}
+	for _, c := range s.SigningClients {
+		taken[c.TokenLabel] = true
+	}
+
+	if !taken[p.Slot] {
+		return p.Slot
+	}
+
+	label := p.Name[:min(len(p.Name), maxLabel)]
+	for number := 2; taken[label]; number++ {
+		suffix := fmt.Sprint("-", number)
+		label = p.Name[:min(len(p.Name), maxLabel-len(suffix))] + suffix
+	}
+	return label
+}
+
 func checkPINOwner(owner string) error {
 	if owner == "" {
 		return nil

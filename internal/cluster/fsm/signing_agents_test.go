@@ -24,6 +24,7 @@ func reportsAgent(name string) step {
 func agentsAll(s *State) {
 	c := clientOnNodes("on-nodes")
 	c.SlotID = 1
+	c.TokenLabel = "payments"
 	c.Owner = "wildfly"
 	c.Agents = map[string]NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
 	s.SigningClients = with(s.SigningClients, c.Name, c)
@@ -51,6 +52,16 @@ func TestClientOnNodes(t *testing.T) {
 		s := play(t, added, add(clientOnNodes("second")), step{"node1", anna, &RevokeSigningClient{Name: "ca", Slot: "payments"}}, add(clientOnNodes("third")))
 		if second, third := s.SigningClients["second"].SlotID, s.SigningClients["third"].SlotID; second != 1 || third != 0 {
 			t.Errorf("the slot IDs are %d and %d", second, third)
+		}
+	})
+
+	t.Run("each token has its own label", func(t *testing.T) {
+		long := strings.Repeat("x", maxLabel)
+		s := play(t, added, add(clientOnNodes("second")), add(clientOnNodes("payments")), add(clientOnNodes(long+"a")), add(clientOnNodes(long+"b")))
+		for name, want := range map[string]string{"ca": "payments", "second": "second", "payments": "payments-2", long + "a": long, long + "b": long[2:] + "-2"} {
+			if got := s.SigningClients[name].TokenLabel; got != want {
+				t.Errorf("the token of %s is called %q, want %q", name, got, want)
+			}
 		}
 	})
 

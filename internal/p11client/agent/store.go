@@ -31,6 +31,7 @@ type enrollment struct {
 	Client    string            `json:"client"`
 	Cluster   string            `json:"cluster"`
 	Slot      string            `json:"slot"`
+	Token     string            `json:"token,omitempty"`
 	Rights    []p11client.Right `json:"rights"`
 	Until     time.Time         `json:"until,omitzero"`
 	Nodes     []p11client.Node  `json:"nodes"`
@@ -50,13 +51,15 @@ func (e enrollment) complete() bool {
 }
 
 func (e enrollment) welcome() p11client.Welcome {
-	return p11client.Welcome{Client: e.Client, Cluster: e.Cluster, Slot: e.Slot, Rights: e.Rights, Until: e.Until, Nodes: e.Nodes, Index: e.Index}
+	return p11client.Welcome{Client: e.Client, Cluster: e.Cluster, Slot: e.Slot, Token: e.Token, Rights: e.Rights, Until: e.Until,
+		Nodes: e.Nodes, Index: e.Index}
 }
 
 func (e *enrollment) applyWelcome(w p11client.Welcome) {
 	e.Client = w.Client
 	e.Cluster = w.Cluster
 	e.Slot = w.Slot
+	e.Token = w.Token
 	e.Rights = w.Rights
 	e.Until = w.Until
 	e.Nodes = w.Nodes

@@ -4,6 +4,7 @@ package cryptoki
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
@@ -32,8 +33,9 @@ func (c *call) tokenInfo() error {
 		return refusal(pkcs11.CKR_TOKEN_NOT_PRESENT, "the agent does not know its slot yet")
 	}
 
-	serial := sha256.Sum256([]byte(w.Cluster + "\x00" + w.Slot))
-	info := bytes.Join([][]byte{padded(w.Slot, 32), padded("Keyferry", 32), padded("Cluster", 16), hex.AppendEncode(nil, serial[:8])}, nil)
+	label := cmp.Or(w.Token, w.Slot)
+	serial := sha256.Sum256([]byte(w.Cluster + "\x00" + label))
+	info := bytes.Join([][]byte{padded(label, 32), padded("Keyferry", 32), padded("Cluster", 16), hex.AppendEncode(nil, serial[:8])}, nil)
 	info = appendWords(info, pkcs11.CKF_RNG|pkcs11.CKF_LOGIN_REQUIRED|pkcs11.CKF_USER_PIN_INITIALIZED|pkcs11.CKF_TOKEN_INITIALIZED,
 		pkcs11.CK_EFFECTIVELY_INFINITE, unavailable, pkcs11.CK_EFFECTIVELY_INFINITE, unavailable, // sessions
 		maxPIN, 1,

@@ -152,9 +152,11 @@ func (c *Clients) credentialFor(ctx context.Context, s *fsm.State, client fsm.Si
 	}
 
 	for _, node := range append(answering, silent...) {
-		if pin, err := c.fetch(ctx, node, client.Code.Hash); err == nil && hashOf(pin) == client.Code.Hash {
+		pin, err := c.fetch(ctx, node, client.Code.Hash)
+		if err == nil && hashOf(pin) == client.Code.Hash {
 			return c.keep(pin)
 		}
+		c.h.Log.Debug("a node has not sent the PIN of a client", "node", node, "client", client.Name, "error", err)
 	}
 	return agent.NodeCredential{}, errNoPIN
 }

@@ -31,7 +31,7 @@ const pinSuffix = ".pin"
 // serve writes the files of a client, and makes sure that its agent runs. A program that has the PIN needs no PIN file, so that comes last.
 func (c *Clients) serve(ctx context.Context, s *fsm.State, client fsm.SigningClient, credential agent.NodeCredential) error {
 	// The version stands for the log index, which would change the file with each command.
-	welcome := p11client.Welcome{Client: client.Name, Cluster: s.Cluster.Name, Slot: client.Slot, Until: client.Until,
+	welcome := p11client.Welcome{Client: client.Name, Cluster: s.Cluster.Name, Slot: client.Slot, Token: client.TokenLabel, Until: client.Until,
 		Nodes: c.deps.Nodes(s, client.Slot), Index: client.Version}
 	for _, right := range client.Granted() {
 		welcome.Rights = append(welcome.Rights, p11client.Right(right))
@@ -53,7 +53,11 @@ func (c *Clients) serve(ctx context.Context, s *fsm.State, client fsm.SigningCli
 	if err := c.ensureAgent(ctx, client.SlotID); err != nil {
 		return err
 	}
-	if err := c.put(client.Name+pinSuffix, []byte(credential.PIN), client.Owner); err != nil {
+
+	err = c.put(client.Name+pinSuffix, []byte(credential.PIN), client.Owner)
+	if err != nil && client.Owner != "" {
+		return fmt.Errorf(`its PIN file cannot be written: %w; "keyferry clients change %s --owner USER" names another user`, err, client.Name)
+	} else if err != nil {
 		return fmt.Errorf("its PIN file cannot be written: %w", err)
 	}
 	return nil

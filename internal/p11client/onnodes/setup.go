@@ -13,7 +13,7 @@ import (
 // A Setup is what a program on this node needs to use its client.
 type Setup struct {
 	Module  string `json:"module"`           // the path of Keyferry's PKCS#11 module for nodes; empty if it is not installed
-	Token   string `json:"token"`            // the label of the token
+	Token   string `json:"token"`            // the label of the token; empty while the client waits for approval
 	SlotID  int    `json:"slot_id"`          // the number of the token in the module
 	PINFile string `json:"pin_file"`         // the path of the file with the PIN
 	URI     string `json:"uri"`              // the token and the PIN file, by RFC 7512
@@ -26,8 +26,8 @@ const DefaultCodesDir = "/run/keyferry/codes"
 // Setup returns what a program on this node needs to use a client on the nodes.
 func (c *Clients) Setup(client fsm.SigningClient) Setup {
 	file := client.Name + pinSuffix
-	setup := Setup{Module: FindModule(), Token: client.Slot, SlotID: client.SlotID, PINFile: c.codes.Path(codefiles.ClientsDir, file),
-		URI: c.codes.URI(codefiles.ClientsDir, file, client.Slot)}
+	setup := Setup{Module: FindModule(), Token: client.TokenLabel, SlotID: client.SlotID, PINFile: c.codes.Path(codefiles.ClientsDir, file),
+		URI: c.codes.URI(codefiles.ClientsDir, file, client.TokenLabel)}
 	if filepath.Clean(c.deps.CodesDir) != DefaultCodesDir {
 		setup.Socket = c.dir().Socket(0)
 	}

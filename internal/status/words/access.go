@@ -22,7 +22,7 @@ var policyWords = map[string]string{
 	"certificate.import":   "Import certificate for another purpose",
 	"api-token.create":     "Create API token",
 	"signing.change":       "Change client",
-	"signing.code":         "Create enrollment code",
+	"signing.code":         "Create enrollment code or PIN",
 	"signing.resume":       "Open client",
 	"signing.open":         "Open client",
 	"crl.set":              "Change settings of a CRL",

@@ -144,7 +144,7 @@ func ConnectPageOf(slots []string, f *base.Form) base.Page {
 	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
 	keys := string(fsm.MayManageKeys)
 	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Guide: onNodesGuide, Form: f, Data: connectView{slots, []place{
-		{"cluster", "On another machine", "A PKCS#11 client that loads the same module there, after the machine has enrolled.", client(ByModule), keys},
+		{"cluster", "On another machine", "A PKCS#11 client that loads Keyferry’s module there, after the machine has enrolled.", client(ByModule), keys},
 		{"coverage", "In Kubernetes or CI", "A PKCS#11 client with any number of replicas, which share one secret.", client(ByReplicas), keys},
 		{"sync", "Anywhere, as a script", "An HTTPS client. It sends digests to the API, and needs no module.", client(ByHTTPS), keys},
 		{"hsm", "On a node, with the HSM’s own module", "The exception, for a program that needs a function which Keyferry’s module lacks. " +

@@ -58,18 +58,19 @@ func showPIN(c *base.Call, made signing.Added, err error) error {
 
 // ClientPINPage shows the PIN of a client on the nodes. err is nil, or names the approval that is pending.
 func ClientPINPage(made signing.Added, setup onnodes.Setup, warnings []string, err error) base.Page {
-	v := base.SecretView{Text: "Give the program this module and this PIN, on each node of the slot. It can also read the PIN from the file.",
+	v := base.SecretView{Text: "Give the program this module, token and PIN, on each node of the slot. It can also read the PIN from the file.",
 		Links: []base.Crumb{{Text: "Show client", Path: paths.SigningClient(made.Name)}},
 		Facts: []base.SecretFact{
 			{Name: "Module", Value: cmp.Or(setup.Module, words.NoNodeModule), Class: "copy"},
-			{Name: "Token", Value: setup.Token, Class: "copy"},
 			{Name: "PIN", Value: made.PIN, Class: "code"},
 			{Name: "PIN file, for " + fsm.PINReaders(made.Owner), Value: setup.PINFile, Class: "copy"},
 		}}
 
-	if err == nil { // the cluster assigns it
-		v.Facts = append(v.Facts, base.SecretFact{Name: "Slot ID", Value: strconv.Itoa(setup.SlotID)})
+	if setup.Token != "" {
+		v.Facts = append(v.Facts, base.SecretFact{Name: "Token", Value: setup.Token, Class: "copy"},
+			base.SecretFact{Name: "Slot ID", Value: strconv.Itoa(setup.SlotID), Class: "copy"})
 	} else {
+		v.Facts = append(v.Facts, base.SecretFact{Name: "Token", Value: "assigned with the approval: see the client’s page then"})
 		v.Links = []base.Crumb{{Text: "Back to programs", Path: base.ProgramsPath}}
 	}
 	if setup.Socket != "" {

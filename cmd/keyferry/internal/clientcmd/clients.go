@@ -30,6 +30,7 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 				by := "secret"
 				all := c.Total()
 				last := "-"
+				nodes := c.Reached()
 				if len(c.Keys) > 0 {
 					keys = strings.Join(c.Keys, ",")
 				}
@@ -37,6 +38,7 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 				switch {
 				case c.OnNodes:
 					by = "on-nodes"
+					nodes = c.ReadyNodes()
 				case c.Replicas:
 					by = "replicas"
 				case c.PKCS11:
@@ -49,7 +51,7 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 					last = base.Ago(c.LastUse)
 				}
 				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last,
-					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(c.Reached(), ","), "-"), clientNote(c))
+					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(nodes, ","), "-"), clientNote(c))
 			}
 		}),
 	}

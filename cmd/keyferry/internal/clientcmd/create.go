@@ -21,7 +21,7 @@ func signingAdd(a *base.App) *cobra.Command {
 
 With --on-nodes, the program runs on the nodes of the slot, also on later ones, and loads Keyferry's
 PKCS#11 module. By default it may use all keys of the slot for five years, create and rename keys,
-and store certificates. Each key that it creates is copied and backed up.
+and store certificates. Each key that it creates is copied and backed up like all keys of the slot.
 
 With --pkcs11, the program runs on another machine, for which you get an enrollment code. With
 neither, it uses the HTTPS API, with the certificate in --certificate or else with a client secret.
@@ -76,6 +76,7 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
 	c.MarkFlagsMutuallyExclusive("on-nodes", "certificate")
 	c.MarkFlagsMutuallyExclusive("on-nodes", "replicas")
+	c.MarkFlagsMutuallyExclusive("on-nodes", "pkcs11")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return base.AddIfNotExistsFlag(c)
 }

@@ -21,10 +21,13 @@ func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
 	}
 
 	row("Module", cmp.Or(setup.Module, words.NoNodeModule))
-	row("Token", setup.Token)
-	if !c.Created.IsZero() { // otherwise it waits for approval, and has none yet
+	if setup.Token == "" {
+		row("Token", `assigned with the approval: see "keyferry clients show" then`)
+	} else {
+		row("Token", setup.Token)
 		row("Slot ID", setup.SlotID)
 	}
+
 	row("PIN file", setup.PINFile+", for "+fsm.PINReaders(c.Owner))
 	if setup.Socket != "" {
 		row("Environment", "KEYFERRY_CLIENT_SOCKET="+setup.Socket)
@@ -33,6 +36,6 @@ func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
 
 func failureRows(c api.GetSigningClientResponse, row func(...any)) {
 	for _, f := range c.Failures {
-		row("Failed here", fmt.Sprintf("%s, %s by user %d: %s", f.Time.Local().Format(time.DateTime), f.Operation, f.User, f.Message))
+		row("Failed here", fmt.Sprintf("%s, %s by user ID %d: %s", f.Time.Local().Format(time.DateTime), f.Operation, f.User, f.Message))
 	}
 }
