@@ -160,7 +160,10 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q 
 
 	r := &cardRound{round: round, lock: lock, names: names,
 		read: acts.Act{Actor: by.actor, Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
-	r.end = time.AfterFunc(time.Until(q.Until), r.close)
+
+	r.mu.Lock() // the timer can fire before it is assigned
+	defer r.mu.Unlock()
+	r.end = time.AfterFunc(q.Until.Sub(rs.h.Now()), r.close)
 	return r, nil
 }
 
