@@ -155,7 +155,7 @@ func TestMainJobOnNodes(t *testing.T) {
 	anna := demoPerson{"anna", first.answer("temporary_password", "people", "add", "anna", "--role", "security-officer", "--role", "crypto-officer")}
 	first.logIn(anna.name, anna.password).post("/account/password", url.Values{"old": {anna.password}, "new": {anna.own()}, "again": {anna.own()}})
 	code := first.recoveryCode()
-	first.must("", "slots", "create", "ca", "--for", "online-ca", "--node", "all")
+	first.must("", "slots", "create", "ca", "--for", "online-ca", "--domain", "--node", "all")
 
 	var added api.AddSigningClientResponse
 	second.decode(&added, "clients", "create", "ca", "--slot", "ca", "--on-nodes")
@@ -209,6 +209,7 @@ func TestMainJobOnNodes(t *testing.T) {
 	}
 
 	fourth.must("", "slots", "create", "ca")
+	fourth.must(code, "domains", "join", "ca")
 	fourth.hasAll(len(keys) + others)
 	onFourth := fourth.through(fourth.program())
 	onFourth.signs(keys...)
