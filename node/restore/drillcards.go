@@ -36,7 +36,7 @@ func (l *cardDrills) put(d cardDrill) {
 	l.list[d.actor] = d
 	l.mu.Unlock()
 	before.cards.close()
-	time.AfterFunc(time.Until(d.view.Until), func() { l.drop(d) })
+	time.AfterFunc(openBackupLife, func() { l.drop(d) })
 }
 
 func (l *cardDrills) drop(d cardDrill) {
