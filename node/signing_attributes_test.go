@@ -66,6 +66,7 @@ func TestClientSetsAttributes(t *testing.T) {
 
 		granted(p, p11client.OpSetAttributes, revoking(pair[0], p11client.UseSign))
 		signing := p11client.Sign{Key: pair[0].Ref, Scheme: p11client.ECDSA, Data: make([]byte, 32)}
+		nodetest.CatchUp(t, p.m, members[1]) // a node that still sees its order refuses for another reason
 		for _, m := range members[:2] {
 			denied(p.on(m), p11client.KeyUnusable, "CKA_SIGN", p11client.OpSign, signing)
 		}

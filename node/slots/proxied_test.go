@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/access/review/local"
+	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
@@ -19,7 +20,7 @@ func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
 
 		mod := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), behind...))
 		ctx, review := local.Collect(t.Context())
-		if err := new(Slots).resolveToken(ctx, mod, &seatRecord{}, NewSlot{Label: "ca"}); err != nil {
+		if err := new(Slots).resolveToken(ctx, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: fsm.Generated}); err != nil {
 			t.Fatal(err)
 		}
 
