@@ -74,7 +74,7 @@ var functions = map[string]function{
 	"C_InitToken":         unsupported("clients cannot initialize a token: slots are managed in WebConf"),
 	"C_InitPIN":           unsupported("the PIN is set when the client enrolls"),
 	"C_SetPIN":            unsupported("the PIN is set when the client enrolls"),
-	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, "the HSMs take no seed from clients, and need none"),
+	"C_SeedRandom":        refused(pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED, ""), // a normal answer: NSS offers a seed to every token
 	"C_GetFunctionStatus": refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 	"C_CancelFunction":    refused(pkcs11.CKR_FUNCTION_NOT_PARALLEL, ""),
 }
