@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLargeRequests(t *testing.T) {
@@ -20,6 +21,9 @@ func TestLargeRequests(t *testing.T) {
 		if string(c.Certificate) != "enrolled" {
 			return Errorf(UnknownClient, "no such client")
 		}
+		if string(c.Proof) != "proof" {
+			return Errorf(WrongPIN, "not the PIN")
+		}
 		return nil
 	})
 
@@ -32,9 +36,25 @@ func TestLargeRequests(t *testing.T) {
 
 	message := make([]byte, MaxMessage)
 	sum := sha256.Sum256(message)
+
+	// Callers without the PIN begin large requests, and never finish them.
+	frame, err := OpSign.Encode(Proof("wrong"), Sign{Data: message})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range largeAtOnce {
+		if _, err := connect("enrolled").Write(frame[:2*maxHead]); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	client := connect("enrolled")
+	client.SetDeadline(time.Now().Add(largeTimeout - time.Second))
+	if _, err := OpSign.Call(client, nil, Sign{Data: message}); CodeOf(err) != WrongPIN {
+		t.Errorf("a large request without the PIN: %v", err)
+	}
 	for range largeAtOnce + 1 { // each request gives its place back
-		if reply, err := OpSign.Call(client, nil, Sign{Data: message}); err != nil || !slices.Equal(reply.Bytes, sum[:]) {
+		if reply, err := OpSign.Call(client, Proof("proof"), Sign{Data: message}); err != nil || !slices.Equal(reply.Bytes, sum[:]) {
 			t.Fatalf("the largest message: %x, %v", reply.Bytes, err)
 		}
 	}

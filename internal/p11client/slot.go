@@ -47,3 +47,16 @@ type Slot interface {
 
 // Objects is an immutable snapshot of a slot.
 type Objects struct{ All []Object }
+
+type userKey struct{}
+
+// WithUser returns a context for the calls of the Unix user uid.
+func WithUser(ctx context.Context, uid uint32) context.Context {
+	return context.WithValue(ctx, userKey{}, uid)
+}
+
+// UserOf returns the Unix user who makes a call.
+func UserOf(ctx context.Context) uint32 {
+	uid, _ := ctx.Value(userKey{}).(uint32)
+	return uid
+}

@@ -173,10 +173,23 @@ func (s *Signing) Handle(m *p11client.Mux) {
 	p11client.OpHello.Handle(m, s.hello)
 	p11client.OpLogin.Handle(m, s.login)
 	s.handleUse(m)
-	m.AdmitLarge(func(c p11client.Caller) error {
-		_, err := s.Identify(c)
-		return err
-	})
+	m.AdmitLarge(s.admitLarge)
+}
+
+// admitLarge refuses a large request unless its caller may sign. Admit counts the request as a use later, once it has been read.
+func (s *Signing) admitLarge(c p11client.Caller) error {
+	now := s.h.Now()
+	k, err := s.authenticateWithPIN(c, now)
+	if err == nil {
+		err = s.checkOpen(k, now)
+	}
+	if err == nil {
+		err = requireRight(k.SigningClient, fsm.RightSign)
+	}
+	if err == nil {
+		err = k.query(now)
+	}
+	return s.refusal(k.Name, err)
 }
 
 // authenticate authenticates a PKCS#11 client by its certificate. The result is never nil.

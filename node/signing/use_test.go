@@ -146,6 +146,11 @@ func TestAgents(t *testing.T) {
 			!edwards.Verify(data(p11client.MaxMessage), signature) {
 			t.Errorf("EdDSA: %v", err)
 		}
+
+		refused := s.admitLarge(p11client.Caller{Certificate: signs.Certificate.Certificate[0], Proof: p11client.Proof("wrong")})
+		if p11client.CodeOf(refused) != p11client.WrongPIN {
+			t.Errorf("a large request without the PIN: %v", refused)
+		}
 	})
 
 	t.Run("Invalid", func(t *testing.T) {

@@ -32,7 +32,7 @@ const (
 	maxAttributes = 128             // also in pkcs11/module.h
 	maxTemplate   = 64 << 10        // bytes of the attributes of a change
 	maxObject     = 4 * maxTemplate // bytes of a session object, whose value, label and ID can come from three changes
-	largeRequest  = 256 << 10       // only two of these are in memory at once
+	largeRequest  = 256 << 10       // only two of these are in memory at once, and one of each user
 )
 
 // A field is the only element of messages. A message is its length, then fields.

@@ -37,6 +37,7 @@ type Token struct {
 	slot          p11client.Slot
 	log           *slog.Logger
 	largeRequests chan struct{} // a semaphore: see largeRequest
+	largeByUser   sync.Map      // a semaphore with one place for each Unix user
 
 	indexing sync.Mutex
 	index    atomic.Pointer[index]
@@ -61,12 +62,11 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 	var in, out []byte
 	exchange := func(size int) error {
 		if size > largeRequest {
-			select {
-			case t.largeRequests <- struct{}{}:
-				defer func() { <-t.largeRequests }()
-			case <-ctx.Done():
-				return ctx.Err()
+			leave, err := t.awaitLargePlace(ctx)
+			if err != nil {
+				return err
 			}
+			defer leave()
 			defer time.AfterFunc(callTimeout, func() { conn.Close() }).Stop()
 		}
 		defer func() { in, out = wipe(in), wipe(out) }()
@@ -96,6 +96,29 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 			return ignoreDisconnect(ctx, err)
 		}
 	}
+}
+
+// awaitLargePlace waits until there is room for a large request. A user gets one place at most, and so cannot block the others by sending slowly.
+func (t *Token) awaitLargePlace(ctx context.Context) (leave func(), err error) {
+	entry, _ := t.largeByUser.LoadOrStore(p11client.UserOf(ctx), make(chan struct{}, 1))
+	own := entry.(chan struct{})
+	select {
+	case own <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+
+	select {
+	case t.largeRequests <- struct{}{}:
+	case <-ctx.Done():
+		<-own
+		return nil, ctx.Err()
+	}
+
+	return func() {
+		<-t.largeRequests
+		<-own
+	}, nil
 }
 
 // Refuse replies that the program has no token, and closes the connection. Without the reply, the module would wait for the

@@ -28,7 +28,7 @@ func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
 	ctx, cancel := context.WithTimeout(ctx, RetryTimeout)
 	defer cancel()
 
-	entry, _ := s.login.userLocks.LoadOrStore(userOf(ctx), make(chan struct{}, 1))
+	entry, _ := s.login.userLocks.LoadOrStore(p11client.UserOf(ctx), make(chan struct{}, 1))
 	lock := entry.(chan struct{})
 	select {
 	case lock <- struct{}{}:

@@ -23,7 +23,8 @@ const (
 
 // Refused implements p11client.Slot.
 func (s *Slot) Refused(ctx context.Context, function, reason string) {
-	f := Failure{Time: time.Now(), Count: 1, User: userOf(ctx), Operation: function, Code: RefusedHere, Message: text.Clip(reason, maxReasonLength, "...")}
+	f := Failure{Time: time.Now(), Count: 1, User: p11client.UserOf(ctx), Operation: function, Code: RefusedHere,
+		Message: text.Clip(reason, maxReasonLength, "...")}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -52,7 +53,7 @@ func (s *Slot) Refused(ctx context.Context, function, reason string) {
 // looks for, so only its user, root and the agent's own user see them.
 func (s *Slot) FailuresFor(ctx context.Context) []Failure {
 	all := s.Failures()
-	user := userOf(ctx)
+	user := p11client.UserOf(ctx)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

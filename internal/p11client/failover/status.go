@@ -73,7 +73,7 @@ func (s *Slot) recordFailure(ctx context.Context, op string, err error) error {
 	if err == nil || ctx.Err() == context.Canceled {
 		return err
 	}
-	f := Failure{Time: time.Now(), Count: 1, User: userOf(ctx), Operation: op, Code: p11client.CodeOf(err), Message: err.Error()}
+	f := Failure{Time: time.Now(), Count: 1, User: p11client.UserOf(ctx), Operation: op, Code: p11client.CodeOf(err), Message: err.Error()}
 
 	loggedThisMinute := false
 	s.mu.Lock()
@@ -97,14 +97,7 @@ func appendBounded[T any](list []T, item T, limit int) []T {
 	return append(list[excess:], item)
 }
 
-type userKey struct{}
-
 // WithUser returns a context for the requests of the Unix user uid.
 func WithUser(ctx context.Context, uid uint32) context.Context {
-	return context.WithValue(ctx, userKey{}, uid)
-}
-
-func userOf(ctx context.Context) uint32 {
-	uid, _ := ctx.Value(userKey{}).(uint32)
-	return uid
+	return p11client.WithUser(ctx, uid)
 }
