@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -27,6 +28,16 @@ func revoking(o p11client.Object, usage p11client.Usage) p11client.SetAttributes
 func keyOnToken(t *testing.T, m *Member, o p11client.Object) hsm.Key {
 	t.Helper()
 	return keyforms.ByFingerprint(tokenObjects(t, m), []string{o.Ref})[o.Ref]
+}
+
+// entriesOf counts the entries of an act in the audit log.
+func entriesOf(m *Member, act string) (n int) {
+	for _, e := range m.State().Audit {
+		if e.Act == act {
+			n++
+		}
+	}
+	return n
 }
 
 func TestClientSetsAttributes(t *testing.T) {
@@ -131,16 +142,48 @@ func TestClientSetsAttributes(t *testing.T) {
 		}
 	})
 
+	t.Run("a usage that only one node has lost", func(t *testing.T) {
+		p := all.in(t)
+		key := everywhere(p, p11client.Generate{Type: "RSA", Bits: 2048, Usage: p11client.UseSign | p11client.UseDecrypt, Label: "half"})[0]
+
+		// As after a call that has changed the token, and has then failed to order the other nodes.
+		token, err := p.m.Slots.Token(objectSlot)
+		if err != nil {
+			t.Fatal(err)
+		}
+		changed, err := token.SetAttributes(t.Context(), []hsm.AttributeChange{{Key: keyOnToken(t, p.m, key), Revoke: hsm.UseDecrypt}})
+		if err != nil || changed[0].Err != nil {
+			t.Fatal(changed, err)
+		}
+
+		granted(p, p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt))
+		for _, m := range members {
+			if k := keyOnToken(t, m, key); k.Usage&hsm.UseDecrypt != 0 {
+				t.Errorf("%s has the usages %s", m.Name(), k.Usage)
+			}
+		}
+
+		before := entriesOf(p.m, "key.restrict")
+		granted(p, p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt|p11client.UseUnwrap))
+		if entriesOf(p.m, "key.restrict") != before {
+			t.Error("usages that no node has were revoked again")
+		}
+	})
+
 	t.Run("an HSM that refuses", func(t *testing.T) {
 		p := all.in(t)
 		other := members[1]
 		key := everywhere(p, p256("kept", "kept"))[0]
+		both := everywhere(p, p11client.Generate{Type: "RSA", Bits: 2048, Usage: p11client.UseSign | p11client.UseDecrypt, Label: "both"})[0]
 		faulty.Set(t, hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_ATTRIBUTE_READ_ONLY})
 
 		if now := granted(p.on(other), p11client.OpSetAttributes, setting(key, p11client.Subject, subject)); len(now[0].Subject) > 0 {
 			t.Errorf("the reply has a subject that the HSM did not store: %x", now[0].Subject)
 		}
 		denied(p.on(other), p11client.Unsupported, "usages", p11client.OpSetAttributes, revoking(key, p11client.UseSign))
+		if _, err := request(p.on(other), p11client.OpSetAttributes, revoking(key, p11client.UseSign)); !p11client.KeepsUsage(err) {
+			t.Errorf("the answer does not show that the key keeps the usage: %v", err)
+		}
 		p.signs(key)
 
 		p.m.objects.CopyLimit /= 5
@@ -148,7 +191,39 @@ func TestClientSetsAttributes(t *testing.T) {
 		nodetest.Eventually(t, "node2 says that it fails", func() bool { return other.FailingOrders()[objectSlot] != "" })
 		denied(p.on(other), p11client.Unavailable, "has yet to take a usage", p11client.OpSign,
 			p11client.Sign{Key: key.Ref, Scheme: p11client.ECDSA, Data: make([]byte, 32)})
+
+		// The node serves the other usages, and lists the key as the other nodes do.
+		described := setting(both, p11client.Subject, subject)
+		described.Revoke = p11client.UseDecrypt
+		denied(p, p11client.Incomplete, "node2", p11client.OpSetAttributes, described)
+		if _, err := request(p.on(other), p11client.OpSign, p11client.Sign{Key: both.Ref, Scheme: p11client.RSAPKCS1, Data: make([]byte, 32)}); err != nil {
+			t.Errorf("node2 does not sign: %v", err)
+		}
+		denied(p.on(other), p11client.Unavailable, "has yet to take a usage", p11client.OpDecrypt,
+			p11client.Decrypt{Key: both.Ref, Scheme: p11client.RSAPKCS1, Data: make([]byte, 256)})
+
+		nodetest.Eventually(t, "node2 has a complete listing", func() bool { return p.on(other).list().Complete })
+		for _, o := range p.on(other).list().Objects {
+			if o.Ref == both.Ref && o.Usage&p11client.UseDecrypt != 0 {
+				t.Errorf("node2 lists the revoked usage: %+v", o)
+			}
+		}
+
+		// It has tried each order once, and goes on reporting the failure.
+		nodetest.Settle(t, members...)
+		before := entriesOf(other, "key.change-here")
+		time.Sleep(5 * time.Second) // longer than the pause before the next attempt would be
+		if entriesOf(other, "key.change-here") != before || other.FailingOrders()[objectSlot] == "" {
+			t.Errorf("node2 keeps trying, or no longer says that it fails: %q", other.FailingOrders())
+		}
+
 		faulty.Set(t)
-		nodetest.Eventually(t, "node2 has followed", func() bool { return keyOnToken(t, other, key).Usage == 0 })
+		p.m.objects.CopyLimit *= 5
+		granted(p, p11client.OpSetAttributes, revoking(key, p11client.UseSign))
+		granted(p, p11client.OpSetAttributes, revoking(both, p11client.UseDecrypt))
+		if usage := keyOnToken(t, other, key).Usage; usage != 0 {
+			t.Errorf("node2 has the usages %s", usage)
+		}
+		nodetest.Eventually(t, "node2 no longer fails", func() bool { return len(other.FailingOrders()) == 0 })
 	})
 }

@@ -52,6 +52,8 @@ type Error struct {
 
 	Lasting bool `cbor:"4,keyasint,omitempty"` // the node will fail in this way until a person acts
 	NoCurve bool `cbor:"5,keyasint,omitempty"` // with Unsupported: the HSM creates EC keys, but not on the requested curve
+
+	KeepsUsage bool `cbor:"6,keyasint,omitempty"` // with Unsupported: the key has a usage that was to be taken from it
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -63,6 +65,9 @@ func Errorf(code Code, format string, args ...any) *Error {
 
 // LacksCurve reports whether an EC key was not created because of its curve.
 func LacksCurve(err error) bool { return err != nil && asError(err).NoCurve }
+
+// KeepsUsage reports whether a node has found a usage that it cannot take from a key.
+func KeepsUsage(err error) bool { return err != nil && asError(err).KeepsUsage }
 
 // CodeOf returns the code of an error: empty for nil, and Unavailable for an error that did not come from a node.
 func CodeOf(err error) Code {

@@ -62,6 +62,9 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 // Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
 func Undestroyable(h fsm.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
 
+// UsagesOf returns the usages of a copy of a key.
+func UsagesOf(h fsm.Held) hsm.Usage { return hsm.Usage(traitBits(h, "u")) }
+
 // ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
 func ProtectsKeys(s *fsm.State, slot, fingerprint string) bool {
 	return usages(s, slot, fingerprint, fsm.SecretKey, "")&hsm.ProtectsKeys != 0
@@ -83,7 +86,7 @@ func Derives(s *fsm.State, slot, fingerprint string) bool {
 func usages(s *fsm.State, slot, fingerprint, class, family string) (u hsm.Usage) {
 	for _, inv := range s.Keys[slot] {
 		if h := inv.List().Get(fingerprint); h.Class == class && strings.HasPrefix(h.Type, family) {
-			u |= hsm.Usage(traitBits(h, "u"))
+			u |= UsagesOf(h)
 		}
 	}
 	return u

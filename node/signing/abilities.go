@@ -57,7 +57,7 @@ func (s *Signing) tryDecrypt(ctx context.Context, caller p11client.Caller, r p11
 
 	t, err := s.byFingerprint(c, r.Key)
 	if err == nil {
-		err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+		err = s.use(ctx, c, t, hsm.UseDecrypt, func(token *hsm.Token, objects []*key) error {
 			k, err := firstThat(objects, func(k *key) error {
 				if k.Type == pubkey.RSA && k.Bits > 0 {
 					r.Data = append(make([]byte, (k.Bits-1)/8), 2)

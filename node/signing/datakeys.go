@@ -25,7 +25,7 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 	}
 
 	o := operation{tally: tallyKey{operation: fsm.Agreements}, scheme: p11client.ECDH, input: r.Point}
-	return s.useForData(ctx, c, r.Key, o, func(token *hsm.Token, objects []*key) ([]byte, error) {
+	return s.useForData(ctx, c, r.Key, hsm.UseDerive, o, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, (*key).checkDerive)
 		if err != nil {
 			return nil, err
@@ -136,7 +136,7 @@ func (s *Signing) useWrapping(ctx context.Context, c fsm.SigningClient, fingerpr
 		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", o.scheme))
 	}
 
-	return s.useForData(ctx, c, fingerprint, o, func(token *hsm.Token, objects []*key) ([]byte, error) {
+	return s.useForData(ctx, c, fingerprint, use, o, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, func(k *key) error {
 			if k.Type != hsm.AES || len(k.Check) == 0 || k.Usage&use == 0 {
 				return unusable("the key %s is not an AES key that may %s: %s", k.Name(), use, createWrapping)
@@ -158,7 +158,7 @@ func (s *Signing) useWrapping(ctx context.Context, c fsm.SigningClient, fingerpr
 const createWrapping = "create a key of the type aes-256-wrap"
 
 // useForData authorizes a key, calls f with its objects if the token has passed the test of the mechanism, and counts the result.
-func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerprint string, o operation,
+func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerprint string, use hsm.Usage, o operation,
 	f func(*hsm.Token, []*key) ([]byte, error)) (result p11client.Data, err error) {
 	t, err := s.byFingerprint(c, fingerprint)
 	if err != nil {
@@ -167,7 +167,7 @@ func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerpri
 
 	m := hsm.Mechanism(o.scheme)
 	began := time.Now()
-	err = s.useKey(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+	err = s.useKey(ctx, c, t, use, func(token *hsm.Token, objects []*key) error {
 		passed, err := s.cacheFor(c.Slot).trial.result(ctx, token)
 		if err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 
 func (s *Signing) signHere(ctx context.Context, c fsm.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
 	began := time.Now()
-	err = s.useKey(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+	err = s.useKey(ctx, c, t, hsm.UseSign, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSign(r) })
 		if err != nil {
 			return err
@@ -46,7 +46,7 @@ func (s *Signing) signHere(ctx context.Context, c fsm.SigningClient, t target, r
 
 func (s *Signing) decryptHere(ctx context.Context, c fsm.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
 	began := time.Now()
-	err = s.useKey(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+	err = s.useKey(ctx, c, t, hsm.UseDecrypt, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkDecrypt(r) })
 		if err != nil {
 			return err
@@ -91,7 +91,7 @@ func (s *Signing) hidesPlaintexts(c fsm.SigningClient, token *hsm.Token, objects
 }
 
 func (s *Signing) publicHere(ctx context.Context, c fsm.SigningClient, held fsm.Held) (p PublicKey, err error) {
-	err = s.use(ctx, c, target{Held: held}, func(token *hsm.Token, objects []*key) error {
+	err = s.use(ctx, c, target{Held: held}, hsm.UseSign, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkUsable(hsm.UseSign) })
 		if err != nil {
 			return err
@@ -129,15 +129,16 @@ var errMissing = &hsm.Error{Code: hsm.NoKey, Detail: "its token does not have th
 type slotClosedError struct{ error }
 
 // useKey is use for an operation whose result the client gets.
-func (s *Signing) useKey(ctx context.Context, c fsm.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
+func (s *Signing) useKey(ctx context.Context, c fsm.SigningClient, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
 	if err := s.mayRecord(c); err != nil {
 		return err
 	}
-	return s.use(ctx, c, t, f)
+	return s.use(ctx, c, t, usage, f)
 }
 
 // use calls f with the objects of a key on this node's token. It lists them again once if they are stale, as after a module restart.
-func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
+// usage is the one that f needs.
+func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
 		return tryElsewhereError{slotClosedError{err}}
@@ -151,7 +152,7 @@ func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, f func
 	if !has {
 		return tryElsewhereError{errMissing}
 	}
-	if mine.Attributes[t.Fingerprint].Revoke != 0 { // the token would still allow what a client has forbidden
+	if hsm.Usage(mine.Attributes[t.Fingerprint].Revoke)&usage != 0 { // the token would still allow what a client has forbidden
 		return tryElsewhereError{fmt.Errorf("%s has yet to take a usage from the key, as a client has ordered", s.h.Name())}
 	}
 

@@ -36,7 +36,7 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 	op := secretOp(r)
 	var result []byte
 	began := time.Now()
-	err = s.useKey(ctx, c, t, func(token *hsm.Token, objects []*key) error {
+	err = s.useKey(ctx, c, t, op.Usage(), func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSecret(op, string(right)) })
 		if err != nil {
 			return err

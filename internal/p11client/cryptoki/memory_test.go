@@ -76,7 +76,7 @@ func (s *memorySlot) ask(ctx context.Context, request string, p p11client.Proof)
 var rightProof = p11client.NewProof(nil, []byte(pin))
 
 func (s *memorySlot) Welcome() p11client.Welcome {
-	w := p11client.Welcome{Cluster: "test", Slot: "memory", Rights: []p11client.Right{p11client.RightAES}}
+	w := p11client.Welcome{Cluster: "test", Slot: "memory", Rights: []p11client.Right{p11client.RightAES, p11client.RightDelete}}
 	if s.dataKeys.Load() {
 		w.Rights = append(w.Rights, p11client.RightDerive, p11client.RightWrap, p11client.RightHMAC)
 	}

@@ -24,6 +24,7 @@ type update struct {
 	values     template // the subject and the dates of a key
 	grant      p11client.Usage
 	revoke     p11client.Usage
+	confirm    p11client.Usage // usages to clear that the listing shows as cleared; other nodes may still have them
 	notGranted []string
 }
 
@@ -84,6 +85,9 @@ func (u *update) add(o *object, a field) error {
 		return nil
 	case !exists:
 		return refusal(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, "the object has no attribute %#x", a.number)
+	case o.has(a) && isUsage:
+		u.addConfirmation(o, usageAttributes[a.number])
+		return nil
 	case o.has(a):
 		return o.checkHoldsOnNodes(a)
 	case describing[a.number] != "":
@@ -105,6 +109,14 @@ func (o *object) checkHoldsOnNodes(a field) error {
 		return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "clients cannot change %s in the HSMs: set it on each node, with the HSM's own module", flagNames[a.number])
 	}
 	return nil
+}
+
+// addConfirmation takes a usage that already has the wanted value. The listing is that of one node, and an earlier call may have failed after
+// it had cleared the usage only there.
+func (u *update) addConfirmation(o *object, usage p11client.Usage) {
+	if o.onToken() && o.Class.Hidden() {
+		u.confirm |= usage &^ o.Usage
+	}
 }
 
 func (u *update) addDescription(o *object, a field) {
@@ -168,7 +180,7 @@ func (o *object) offeredUsages() p11client.Usage {
 
 // request returns the request for an update of an object.
 func (u *update) request(o *object) p11client.SetAttributes {
-	r := p11client.SetAttributes{Class: o.Class, Ref: o.Ref, Values: map[string][]byte{}, Revoke: u.revoke}
+	r := p11client.SetAttributes{Class: o.Class, Ref: o.Ref, Values: map[string][]byte{}, Revoke: u.revoke | u.confirm}
 	for _, a := range u.values {
 		r.Values[describing[a.number]] = bytes.Clone(a.data)
 	}
@@ -200,7 +212,11 @@ func (c *call) updateInSession(o *object, t template, u update) error {
 
 // updateOnToken changes the names last, so that no program finds a key under its new name with a usage that it is to lose.
 func (c *call) updateOnToken(o *object, t template, u *update) error {
-	if len(u.values) > 0 || u.revoke != 0 {
+	if !c.slot.Welcome().May(p11client.RightDelete) { // the client has cleared no usage, and nodes would refuse the request
+		u.confirm = 0
+	}
+
+	if len(u.values) > 0 || u.revoke|u.confirm != 0 {
 		now, err := c.setOnNodes(o, u)
 		if err != nil {
 			return err
@@ -219,7 +235,7 @@ func (c *call) updateOnToken(o *object, t template, u *update) error {
 func (c *call) setOnNodes(o *object, u *update) (*object, error) {
 	objects, err := c.slot.SetAttributes(c.ctx, c.proof, u.request(o))
 	switch unsupported := p11client.CodeOf(err) == p11client.Unsupported; {
-	case unsupported && u.revoke == 0:
+	case unsupported && u.revoke == 0 && !p11client.KeepsUsage(err): // nodes that lack the operation have left nothing to confirm
 		return o, nil
 	case unsupported:
 		return nil, refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "%v", err)

@@ -76,6 +76,7 @@ func testProtections(p program) {
 	p.ok(p.set(k.private, attr(pkcs11.CKA_SIGN, false)))
 	p.want(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, p.sign(k.private))
 	p.reads(k.private, pkcs11.CKA_DERIVE, ckTrue)
+	testRepeatedRevocation(p, k.private)
 	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.set(k.private, attr(pkcs11.CKA_SIGN, true)))
 	p.says("would widen the access")
 
@@ -89,6 +90,31 @@ func testProtections(p program) {
 	}
 	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.set(k.private, attr(pkcs11.CKA_EXTRACTABLE, false)))
 	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.set(k.private, attr(pkcs11.CKA_SENSITIVE, true)))
+}
+
+// testRepeatedRevocation clears CKA_SIGN of a key that is listed without it. Only the nodes know whether all of them have cleared it.
+func testRepeatedRevocation(p program, key pkcs11.ObjectHandle) {
+	answer := func(err error) {
+		p.agent.slot.setFault(func(_ context.Context, request string) error {
+			if request == "set-attributes" {
+				return err
+			}
+			return nil
+		})
+	}
+
+	answer(p11client.Errorf(p11client.Incomplete, "the other nodes were not told"))
+	p.want(pkcs11.CKR_DEVICE_ERROR, p.set(key, attr(pkcs11.CKA_SIGN, false)))
+	p.ok(p.set(key, attr(pkcs11.CKA_DERIVE, true)))
+
+	answer(&p11client.Error{Code: p11client.Unsupported, Message: "the module does not let its usages be changed", KeepsUsage: true})
+	p.want(pkcs11.CKR_ATTRIBUTE_READ_ONLY, p.set(key, attr(pkcs11.CKA_SIGN, false)))
+
+	answer(p11client.Errorf(p11client.Unsupported, `this node does not have the operation "set-attributes": upgrade it`))
+	p.ok(p.set(key, attr(pkcs11.CKA_SIGN, false)))
+
+	answer(nil)
+	p.ok(p.set(key, attr(pkcs11.CKA_SIGN, false)))
 }
 
 func testSessionAttributes(p program) {

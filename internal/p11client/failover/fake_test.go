@@ -25,22 +25,23 @@ type fake struct {
 	mux  p11client.Mux
 	hsm  chan struct{} // its capacity is how many signatures it makes at once
 
-	mu       sync.Mutex
-	life     context.Context
-	kill     context.CancelFunc
-	thawed   chan struct{} // closed unless it is frozen
-	latency  time.Duration
-	fails    map[string]p11client.Code // by operation; "" for all
-	lasting  bool                      // those failures need a person
-	noCurve  bool                      // those failures are about the curve of a new key
-	knows    string                    // the client's certificate
-	index    uint64
-	alone    bool // without a majority
-	listing  p11client.Listing
-	can      *p11client.Abilities
-	calls    map[string]int
-	requests []p11client.RequestID
-	during   func(op string) // runs in each request
+	mu         sync.Mutex
+	life       context.Context
+	kill       context.CancelFunc
+	thawed     chan struct{} // closed unless it is frozen
+	latency    time.Duration
+	fails      map[string]p11client.Code // by operation; "" for all
+	lasting    bool                      // those failures need a person
+	noCurve    bool                      // those failures are about the curve of a new key
+	keepsUsage bool                      // those failures are about a usage that a key keeps
+	knows      string                    // the client's certificate
+	index      uint64
+	alone      bool // without a majority
+	listing    p11client.Listing
+	can        *p11client.Abilities
+	calls      map[string]int
+	requests   []p11client.RequestID
+	during     func(op string) // runs in each request
 }
 
 func (f *fake) set(change func()) {
@@ -99,6 +100,7 @@ func handle[Q, R any](f *fake, op p11client.Op[Q, R], answer func(p11client.Call
 			f.set(func() {
 				e.Lasting = f.lasting
 				e.NoCurve = f.noCurve
+				e.KeepsUsage = f.keepsUsage
 			})
 			return reply, e
 		}

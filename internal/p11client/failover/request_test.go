@@ -209,6 +209,14 @@ func TestFailOver(t *testing.T) {
 		}
 	})
 
+	inRig(t, "a usage is kept if one node says so", func(r *rig) {
+		r.each(func(f *fake) { f.fail("generate", p11client.Unsupported) })
+		r.b.set(func() { r.b.keepsUsage = true })
+		if _, err := r.generate(false); !p11client.KeepsUsage(err) {
+			r.Errorf("the error does not say so: %v", err)
+		}
+	})
+
 	inRig(t, "a caller gives up", func(r *rig) {
 		r.each((*fake).freeze)
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)

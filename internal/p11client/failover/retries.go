@@ -168,11 +168,13 @@ func (r *retryState) finalError() error {
 	var reasons []string
 	var codes []p11client.Code
 	noCurve := true
+	keepsUsage := false
 	for _, n := range r.nodes {
 		err := cmp.Or(r.byNode[n].err, errNoAnswer)
 		reasons = append(reasons, fmt.Sprintf("%s: %v", n.name, err))
 		codes = append(codes, p11client.CodeOf(err))
 		noCurve = noCurve && p11client.LacksCurve(err)
+		keepsUsage = keepsUsage || p11client.KeepsUsage(err)
 	}
 	slices.Sort(codes)
 	codes = slices.Compact(codes)
@@ -187,5 +189,6 @@ func (r *retryState) finalError() error {
 
 	final := p11client.Errorf(code, "no node could do it (%s)", strings.Join(reasons, "; "))
 	final.NoCurve = noCurve && code == p11client.Unsupported
+	final.KeepsUsage = keepsUsage
 	return final
 }

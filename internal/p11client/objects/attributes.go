@@ -36,14 +36,28 @@ func (o *Objects) setAttributes(ctx context.Context, caller p11client.Caller, r 
 	if err := r.Check(); err != nil {
 		return p11client.Changed{}, err
 	}
-	return o.change(ctx, client, r.Request, func(c *change) (plan, error) { return c.planAttributes(r) })
+
+	changed, err := o.change(ctx, client, r.Request, func(c *change) (plan, error) { return c.planAttributes(r) })
+	if r.Revoke != 0 && p11client.CodeOf(err) == p11client.Unsupported { // a node that lacks the operation answers with the same code
+		return changed, &p11client.Error{Code: p11client.Unsupported, Message: err.Error(), KeepsUsage: true}
+	}
+	return changed, err
 }
 
 func (c *change) planAttributes(r p11client.SetAttributes) (plan, error) {
 	k, err := c.keyToChange(r.Ref)
-	switch {
-	case err != nil:
+	if err != nil {
 		return plan{}, err
+	}
+
+	// The request may repeat one that has changed only some of the nodes, so this node's token does not tell what is left to do.
+	usage := c.usagesAnywhere(k)
+	order := attributeOrderOf(r)
+	order.Revoke &= uint16(usage)
+
+	switch {
+	case len(r.Values) == 0 && order.Revoke == 0:
+		return unchanged(objectsOf(k.Key, k.fingerprint)...), nil
 	case k.Class == hsm.SecretKey && len(r.Values[p11client.Subject]) > 0:
 		return plan{}, p11client.Errorf(p11client.Invalid, "a secret key has no subject")
 	case len(r.Values) > 0 && !c.client.May(fsm.RightRename):
@@ -58,7 +72,6 @@ func (c *change) planAttributes(r p11client.SetAttributes) (plan, error) {
 		return plan{}, err
 	}
 
-	order := attributeOrderOf(r)
 	var list actList
 	if len(r.Values) > 0 {
 		changed := strings.Join(slices.Sorted(maps.Keys(r.Values)), ", ")
@@ -66,7 +79,7 @@ func (c *change) planAttributes(r p11client.SetAttributes) (plan, error) {
 	}
 
 	if revoked := hsm.Usage(order.Revoke); revoked != 0 {
-		if err := c.checkRevocation(k, revoked); err != nil {
+		if err := c.checkRevocation(k, usage, revoked); err != nil {
 			return plan{}, err
 		}
 		list = append(list, acts.Act{Name: "key.restrict", Key: k.actKey(), Detail: fmt.Sprintf("%s loses the usages %s", k, revoked)})
@@ -75,6 +88,15 @@ func (c *change) planAttributes(r p11client.SetAttributes) (plan, error) {
 	return plan{acts: list, claims: names{}.claims(k.fingerprint), run: func(ctx context.Context, act string) ([]p11client.Object, error) {
 		return c.orderAttributes(ctx, act, k, order)
 	}}, nil
+}
+
+// usagesAnywhere returns the usages that a key has on this node, or on another node that participates in the slot.
+func (c *change) usagesAnywhere(k *key) hsm.Usage {
+	usage := k.Usage
+	for _, node := range coverage.TakesPart(c.slot) {
+		usage |= coverage.UsagesOf(c.inventories()[node].List().Get(k.fingerprint))
+	}
+	return usage
 }
 
 // checkPeriod refuses a change after which the end date would be before the start date. No package or backup would take such a key.
@@ -113,7 +135,7 @@ func attributeOrderOf(r p11client.SetAttributes) fsm.AttributeOrder {
 }
 
 // checkRevocation refuses to revoke a usage because of which nodes limit what clients do with the key. Its loss would lift that limit.
-func (c *change) checkRevocation(k *key, revoked hsm.Usage) error {
+func (c *change) checkRevocation(k *key, usage, revoked hsm.Usage) error {
 	if k.Class == hsm.SecretKey {
 		slot := c.client.Slot
 		if coverage.ProtectsKeys(c.state, slot, k.fingerprint) && !coverage.OnlyWraps(c.state, slot, k.fingerprint) {
@@ -123,13 +145,13 @@ func (c *change) checkRevocation(k *key, revoked hsm.Usage) error {
 		return nil
 	}
 
-	stillSigns := k.Usage&^revoked&hsm.UseSign != 0
+	stillSigns := usage&^revoked&hsm.UseSign != 0
 	if k.Type != pubkey.RSA || !stillSigns || revoked&(hsm.UseDecrypt|hsm.UseUnwrap) == 0 {
 		return nil
 	}
 
 	// An RSA key that only signs will sign data of any length, by which a client can decrypt.
-	if k.Usage&hsm.UseDecrypt == 0 || !c.client.May(fsm.RightDecrypt) || !c.isUnused(k.fingerprint) {
+	if usage&hsm.UseDecrypt == 0 || !c.client.May(fsm.RightDecrypt) || !c.isUnused(k.fingerprint) {
 		return p11client.Errorf(p11client.KeyUnusable, "clients that sign with the key %s could then decrypt earlier messages. An RSA key that "+
 			"goes on signing can stop decrypting only in its first %.0f minutes, and only for a client that may decrypt with it",
 			k.Name(), unusedWithin.Minutes())
@@ -161,7 +183,7 @@ func (c *change) orderAttributes(ctx context.Context, act string, k *key, order 
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	command := &fsm.OrderAttributes{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint, Order: order}
 	if _, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self()); err != nil {
-		return nil, fmt.Errorf("the key %s was changed on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
+		return nil, fmt.Errorf("the key %s was changed on %s, but the other nodes were not told: %w. Repeat the call", k.Name(), c.node, err)
 	}
 	if err := c.awaitAttributes(ctx, k, nodes, order); err != nil {
 		return nil, err
@@ -198,7 +220,7 @@ func (c *change) awaitAttributes(ctx context.Context, k *key, ordered []string, 
 	}
 
 	late := slices.DeleteFunc(usable, func(node string) bool { return !waits(last, node) })
-	return fmt.Errorf("the key %s was changed on %s, but not on %s within %s: see the audit log. Each node that trusts %s keeps trying",
+	return fmt.Errorf("the key %s was changed on %s, but not on %s within %s: see the audit log. Each node that trusts %s follows if its HSM allows it",
 		k.Name(), c.node, coverage.ListOf(late), c.o.CopyLimit, c.node)
 }
 

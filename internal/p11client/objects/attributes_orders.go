@@ -25,7 +25,7 @@ func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]fsm.Attrib
 	due := map[string]fsm.AttributeOrder{}
 	for fingerprint, order := range mine.Attributes {
 		_, exists := v.reportedKey(fingerprint)
-		if mine.List().Has(fingerprint) || !exists {
+		if (mine.List().Has(fingerprint) || !exists) && !v.staysRefused(fingerprint) {
 			due[fingerprint] = order
 		}
 		if len(due) == hsm.MaxBatch {
@@ -79,6 +79,25 @@ func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.To
 		return nil
 	}
 
+	refusal := o.setAllOnToken(ctx, slot, token, changes)
+	if order.Revoke == 0 || !keepsUsages(refusal) {
+		return refusal
+	}
+
+	// The rest of the order does not depend on the usages.
+	for i := range changes {
+		changes[i].Revoke = 0
+	}
+	if err := o.setAllOnToken(ctx, slot, token, changes); err != nil {
+		return err
+	}
+
+	o.rememberRefusal(order.Index, refusedOrder{slot: slot, key: fingerprint, cause: acts.Line(refusal.Error())})
+	return refusal
+}
+
+// setAllOnToken returns the first error of the changes.
+func (o *Objects) setAllOnToken(ctx context.Context, slot string, token *hsm.Token, changes []hsm.AttributeChange) error {
 	changed, err := o.setOnToken(ctx, slot, token, changes)
 	for _, c := range changed {
 		if c.Err != nil {

@@ -62,7 +62,7 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	if _, err := c.o.h.Cluster.Apply(ctx, &fsm.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
-		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %v", k.Name(), c.node, err)
+		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %w", k.Name(), c.node, err)
 	}
 
 	// Only nodes that have got the order and have the key count toward the required copies.
@@ -97,7 +97,7 @@ func (c *change) freezeFailure(ctx context.Context, k *key, cause error) error {
 	}) {
 		return refusalIfUnwritten(cause)
 	}
-	return fmt.Errorf("a part of the key pair %s may have CKA_MODIFIABLE=false on %s, and the other nodes were not told: %v. "+
+	return fmt.Errorf("a part of the key pair %s may have CKA_MODIFIABLE=false on %s, and the other nodes were not told: %w. "+
 		"Repeat the call, or destroy the key", k.Name(), c.node, cause)
 }
 

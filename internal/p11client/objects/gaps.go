@@ -91,7 +91,9 @@ func (v *clientView) outdated(node string) map[string][]string {
 	}
 
 	for fp := range inv.Attributes {
-		mark(fp)
+		if v.descriptionPending(node, fp) {
+			mark(fp)
+		}
 	}
 
 	for fp, h := range inv.List().All() {

@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -69,7 +70,7 @@ func (o *Objects) listing(s *fsm.State, client fsm.SigningClient, token *tokenLi
 	token.mu.Lock()
 	defer token.mu.Unlock()
 	l, known := token.cache[client.Name]
-	if !known || !l.from.unchangedIn(s, client) {
+	if !known || !l.from.unchangedIn(s, client) || !maps.Equal(l.from.refused, o.refusals()) {
 		v := o.newClientView(s, client, token.index())
 		l = cachedListing{p11client.Listing{Objects: v.list(), Complete: v.isComplete()}, v}
 		l.Gaps = v.gaps(l.Objects)

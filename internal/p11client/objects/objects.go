@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -47,6 +48,9 @@ type Objects struct {
 	createdWithoutID recentKeys // keys that a client has created without an ID
 	destroyRequested recentKeys // keys that a client has tried to destroy
 	failures         sync.Map   // see Failures
+
+	refusing sync.Mutex   // held to replace refused
+	refused  atomic.Value // refusedOrders
 
 	mu     sync.Mutex
 	tokens map[string]*tokenListing // by slot

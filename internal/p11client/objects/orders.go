@@ -1,5 +1,5 @@
 // This file carries out the orders that wait for this node: to store, rename or remove a certificate, to change attributes of a
-// key, or to make a key unmodifiable. It retries each order until the token shows the result.
+// key, or to make a key unmodifiable. It retries each order until the token shows the result, except as in attributes_refused.go.
 
 package objects
 
@@ -117,6 +117,11 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 // Failures returns, by slot, why this node keeps failing to carry out its orders.
 func (o *Objects) Failures() map[string]string {
 	causes := map[string]string{}
+	refused := o.waitingRefusals(o.h.State())
+	for _, index := range slices.Sorted(maps.Keys(refused)) {
+		causes[refused[index].slot] = refused[index].cause
+	}
+
 	for slot, why := range o.failures.Range {
 		causes[slot.(string)] = why.(string)
 	}

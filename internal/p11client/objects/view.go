@@ -28,11 +28,13 @@ type clientView struct {
 	slot         fsm.Slot
 	reports      *entries.Slot          // compares the names and certificates that the nodes report for each key
 	shadowedKeys func() map[string]bool // the result of findShadowedKeys, computed once
+	refused      refusedOrders
 }
 
 func (o *Objects) newClientView(s *fsm.State, client fsm.SigningClient, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
 	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
+	v.refused = o.refusals()
 	v.shadowedKeys = sync.OnceValue(v.findShadowedKeys)
 	return v
 }
@@ -98,7 +100,9 @@ func (v *clientView) seesCertificate(c *certificate) bool {
 func (v *clientView) list() (list []p11client.Object) {
 	for _, k := range v.keys {
 		if v.seesKey(k) && !v.shadowedKeys()[k.fingerprint] {
-			objects := objectsOf(v.withSize(k), k.fingerprint)
+			shown := v.withSize(k)
+			shown.Usage &^= hsm.Usage(v.inventories()[v.node].Attributes[k.fingerprint].Revoke) // the node no longer serves these
+			objects := objectsOf(shown, k.fingerprint)
 			objects[0].Details.Insensitive = v.insensitiveAnywhere(k.fingerprint)
 			list = append(list, withUnmet(v.state, v.client.Slot, objects)...)
 		}
@@ -154,7 +158,7 @@ func (v *clientView) isComplete() bool {
 	}
 
 	for _, k := range v.keys {
-		if v.attributesPending(v.node, k.fingerprint) {
+		if v.descriptionPending(v.node, k.fingerprint) {
 			return false
 		}
 		// A key whose public half could not be determined yet may be one of the client's.

@@ -113,8 +113,9 @@ var explanations = map[*Kind]string{
 		"Check that `keyferry-client` is running, and can reach a node. " +
 		"If the certificate has already expired, create a new enrollment code, and [enroll the machine again](clients.md#enroll-again). " +
 		"If the client is no longer needed, revoke it.",
-	changeFails: "The client has changed a certificate, or a key's attribute `CKA_MODIFIABLE`, and each node has to make the same change on its own " +
-		"token. Until *node* succeeds, the certificate or attribute on its token differs from that on the other nodes. The node keeps trying. " +
+	changeFails: "The client has changed a certificate, or an attribute of a key, and each node has to make the same change on its own " +
+		"token. Until *node* succeeds, the certificate or attribute on its token differs from that on the other nodes. The node keeps trying, unless " +
+		"its HSM has [refused to take a usage from a key](pkcs11-module.md#changing-attributes). " +
 		"The alert shows the error of the last attempt, and the audit log names the objects that the client has changed. If that error says that the HSM " +
 		"cannot change an existing key, first make sure that another node has the key, and that the key can still be copied. Then " +
 		"[remove the key from *node*](../guides/keys-and-certificates.md#remove-it-from-one-node-only) with `keyferry keys remove`, and have it copied " +

@@ -45,7 +45,7 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 
 var changeFails = define(Kind{Code: "client_change_fails", severity: Warn, Local: true, visible: slotOpen,
 	Says: "{node} cannot apply a change that a PKCS#11 client has made in slot {subject}.",
-	remedy: "Until it succeeds, a certificate or CKA_MODIFIABLE differs from the other nodes. The node keeps trying, and the audit log names the objects. " +
+	remedy: "Until it succeeds, a certificate or an attribute of a key differs from the other nodes. The audit log names the objects. " +
 		"If its HSM cannot change a key, remove that key from this token, and copy it there again."})
 
 // orderProblems reports the changes by PKCS#11 clients that this node keeps failing to make on its own token.
