@@ -474,6 +474,9 @@ var refusals = map[string]refusal{
 	// Applications.
 	"no-app":    {NotFound, "there is no application %q"},
 	"apps-full": {Full, "there are %s applications, which is the maximum: remove one first"},
+	"code-guards-former-keys": {Conflict,
+		"the token of slot %[2]q may have %[1]s {key that was|keys that were} created as non-extractable (%[3]s): " +
+			"create the slot in generated mode, and switch the mode afterwards"},
 	"code-guards-keys": {Conflict,
 		"with an authentication code of slot %[2]q, one could take %[1]s {key that was|keys that were} created as non-extractable (%[3]s): " +
 			"first run \"keyferry slots sync\" with --non-extractable or --keep-extractable"},

@@ -101,6 +101,7 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 		next.logLastLosses(s, m)
 	}
 
+	next.recallDeliveries(s)
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})
 	return &next, nil

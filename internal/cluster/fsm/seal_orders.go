@@ -21,6 +21,7 @@ const keptSeals = 10_000
 const (
 	SealForSlot    = "slot"    // the slot's synchronization settings ask for it
 	SealForClient  = "client"  // the client that has created the key has asked for it, and nothing else protects the key
+	SealForImport  = "import"  // the key was non-extractable before its file was imported, and nothing else protects it
 	SealForRestore = "restore" // the key was sealed, or about to be, before it was restored
 )
 
@@ -29,8 +30,8 @@ const (
 type SealOrder struct {
 	Slot  string    `json:"slot"`
 	Key   string    `json:"key"`           // fingerprint
-	Cause string    `json:"cause"`         // "slot" for its settings, "client" for the client that has created the key, or "restore"
-	By    string    `json:"by"`            // who has changed the settings or restored the key, or the client
+	Cause string    `json:"cause"`         // "slot" for its settings, "client" for the client that has created the key, "import" or "restore"
+	By    string    `json:"by"`            // who has changed the settings, or imported or restored the key, or the client
 	Time  time.Time `json:"time,omitzero"` // when it was stored
 
 	Tokens int  `json:"tokens"`           // the least number of tokens that must have the key
@@ -62,6 +63,9 @@ func SealOrderOf(s *State, label string, key Held) (order SealOrder, ordered boo
 	case order.Cause == SealForRestore:
 	case order.Cause == SealForClient && (exposed || !unmet.Promised): // an order from before ProtocolPromises has no promise
 	case order.Cause == SealForClient && (order.Begun || s.hasSealedCopy(label, key.Fingerprint)):
+	case order.Cause == SealForImport && (exposed || !s.hasExtractableCopy(label, key.Fingerprint)): // Begun is always set for these
+	case key.Extractable && exposed && unmet.ImportedBy != "":
+		order = SealOrder{Slot: label, Key: key.Fingerprint, Cause: SealForImport, By: unmet.ImportedBy, Tokens: 2, Begun: order.Begun}
 	case key.Extractable && (exposed || s.sealRequested(label, key.Fingerprint)):
 		client := Actor{Kind: ByClient, Name: unmet.Client}
 		order = SealOrder{Slot: label, Key: key.Fingerprint, Cause: SealForClient, By: client.String(), Tokens: 2, Begun: order.Begun}
@@ -98,11 +102,16 @@ func MayHaveSealOrders(s *State, label string) bool {
 
 // trackSeals stores the orders that a command has caused, and drops those that it has withdrawn.
 func (s *State) trackSeals(before *State, cmd Command, m Meta) {
+	s.recallDeliveries(before)
+
 	_, upgrades := cmd.(*SetNode)
 	if s.Protocol() < ProtocolSeals || (before.Protocol() < ProtocolSeals && !upgrades) { // see trackKeys
 		return
 	}
 
+	if act, begins := cmd.(*BeginAct); begins {
+		s.promiseOriginal(act, m)
+	}
 	if report, reports := cmd.(*ReportKeys); reports {
 		s.inheritPromises(report, m.Node)
 		s.storeSeals(s, report.Slot, report.Put, m)
@@ -260,9 +269,12 @@ func WasSealed(s *State, label, fp string) bool {
 	return !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[label][node].List().Get(fp).Extractable })
 }
 
-// sealedForClient reports whether a client has ordered a key to be sealed.
+// Requested reports whether an order is for a key that its program has created as non-extractable.
+func (o SealOrder) Requested() bool { return o.Cause == SealForClient || o.Cause == SealForImport }
+
+// sealedForClient reports whether a key is to be sealed because its program has asked for that.
 func (s *State) sealedForClient(label, fp string) bool {
-	return s.Seals[destructionName(label, fp)].Cause == SealForClient || s.sealRequested(label, fp)
+	return s.Seals[destructionName(label, fp)].Requested() || s.sealRequested(label, fp)
 }
 
 // orderSealsAgain orders keys to be sealed once they are restored. One token suffices, because the cluster may have no other any more.

@@ -8,14 +8,37 @@ import (
 
 // A client that creates a key with CKA_EXTRACTABLE=false gets a promise: no person or program can take the key from a token. The promise
 // holds without sealing while a key domain protects the key, or only the nodes know the slot's codes. Otherwise the key is exposed, and has
-// a SealOrder. This file decides which of these applies, and refuses the commands that would expose a key.
+// a SealOrder. This file decides which of these applies, and refuses the commands that would expose a key. A non-extractable key gets the same
+// promise when its file is imported, because the new copies are extractable.
 
 // ProtocolPromises is the first protocol with Unmet.Promised.
 const ProtocolPromises = 8
 
-// Promised reports whether a client has created a key as non-extractable, and no person has decided against that.
+// Promised reports whether a key was created as non-extractable, by a client or before its import, and no person has decided against that.
 func Promised(s *State, label, fp string) bool {
 	return s.Unmet[destructionName(label, fp)].Promised
+}
+
+// OnlySealed reports whether tokens of a slot have a key, and it is non-extractable on all of them.
+func OnlySealed(s *State, label, fp string) bool {
+	return s.hasSealedCopy(label, fp) && !s.hasExtractableCopy(label, fp)
+}
+
+// promiseOriginal gives a non-extractable key a promise when an act begins to import its file, and so before it has an extractable copy.
+func (s *State) promiseOriginal(c *BeginAct, m Meta) {
+	if c.Act != keyImport || s.Protocol() < ProtocolPromises {
+		return
+	}
+
+	for _, key := range c.Keys.Items() {
+		fp := key.Fingerprint
+		if !OnlySealed(s, c.Slot, fp) || Promised(s, c.Slot, fp) {
+			continue
+		}
+
+		u := Unmet{Slot: c.Slot, Key: fp, Attributes: []string{NotExtractable}, Sealable: true, Promised: true, ImportedBy: m.Actor.String()}
+		s.Unmet = with(s.Unmet, destructionName(c.Slot, fp), u)
+	}
 }
 
 // CodeKnown reports whether a person or a program may know the code of a token that gets the keys of a slot.
@@ -174,7 +197,38 @@ func (s *State) checkActDisclosure(c *BeginAct) error {
 	if !setsMode || c.Mode == "" || c.Mode == Generated {
 		return nil
 	}
+
+	if c.Reclaims {
+		if err := s.checkFormerDisclosure(c.Slot); err != nil {
+			return err
+		}
+	}
 	return s.checkDisclosure(c.Slot)
+}
+
+// checkFormerDisclosure refuses to give people the code of a token that returns to a slot, if it may bring back a key with a promise. The
+// slot does not remember whether such a key is extractable, so that is decided once the token is back in generated mode.
+func (s *State) checkFormerDisclosure(label string) error {
+	var names []string
+	for fp, key := range s.Labeled(label).Former.Keys {
+		if !key.Deleted && Promised(s, label, fp) {
+			names = append(names, cmp.Or(key.Label, fp))
+		}
+	}
+
+	if len(names) == 0 {
+		return nil
+	}
+
+	slices.Sort(names)
+	return refuse("code-guards-former-keys", len(names), label, joinClipped(names))
+}
+
+// wouldDisclose reports whether admitting a token would break a promise. A token that is taken over in generated mode has its earlier
+// code at first, and keeps that if the change fails.
+func (s *State) wouldDisclose(label string, seat Seat) bool {
+	known := seat.Mode != Generated || seat.Adopted
+	return known && s.checkDisclosure(label) != nil
 }
 
 // inheritPromises passes promises on to a slot, for the keys that a token has brought from other slots.

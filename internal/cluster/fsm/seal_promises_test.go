@@ -188,3 +188,138 @@ func TestUpgradeRetiresTheRightToSeal(t *testing.T) {
 		t.Errorf("a key from before the upgrade has a promise, or one of the orders %+v", s.Seals)
 	}
 }
+
+func TestImportedOriginalKeepsItsProtection(t *testing.T) {
+	sealed := extractableKey()
+	sealed.Extractable = false
+	protected := extractableKey()
+	protected.Protected = true
+
+	begin := keysAct("import", keyImport)
+	begin.Kinds = ListOf(UseOther)
+	begin.Keys = ListOf(ActKey{Fingerprint: "new", Label: "new"})
+	imports := step{"node1", anna, begin}
+	arrives := func(key Held) step {
+		return step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{key}}}
+	}
+
+	base := play(t, withOlderNode(clientsBase(t), "node2", Protocol), setsSealing(false),
+		step{"node2", anna, &PutSeat{Slot: "payments", Seat: seatInMode("200", Generated)}})
+	secret := play(t, base, listsInPayments(sealed))
+	known := play(t, secret, putsMode(Manual))
+	ordered := play(t, known, imports, arrives(extractableKey()))
+
+	for _, c := range []struct {
+		name  string
+		state *State
+		cause string
+		met   bool
+	}{
+		{"people know a code", ordered, SealForImport, false},
+		{"the first token reports again", play(t, ordered, listsInPayments(sealed)), SealForImport, false},
+		{"the order has run", play(t, ordered, arrives(sealed)), SealForImport, false},
+		{"the code becomes secret", play(t, ordered, putsMode(Generated)), "", true},
+		{"a person keeps it extractable", play(t, ordered, setsSealing(false, "new")), "", false},
+		{"only the nodes know the codes", play(t, secret, imports, arrives(extractableKey())), "", true},
+		{"a key domain protects it", play(t, inKeyDomain(known), imports, arrives(protected)), "", true},
+		{"the key is new to the slot", play(t, base, putsMode(Manual), imports, arrives(extractableKey())), "", false},
+	} {
+		order := c.state.Seals["new payments"]
+		met := c.state.UnmetOf("payments", "new").MetWithoutSealing()
+		if order.Cause != c.cause || met != c.met {
+			t.Errorf("%s: the order is %+v and the promise is met: %t; want the cause %q and %t", c.name, order, met, c.cause, c.met)
+		}
+	}
+
+	if order := ordered.Seals["new payments"]; order.By != anna.String() || !order.Backup {
+		t.Errorf("the order is %+v", order)
+	}
+	wantReason(t, "a code for an application", play(t, secret, imports, arrives(extractableKey())), putsApp(DeliverFile), "code-guards-keys")
+}
+
+func TestUpgradeRecallsRemovedApplications(t *testing.T) {
+	branch := func(s *State, steps ...step) *State { // states share the array of their audit log
+		own := *s
+		own.Audit = slices.Clone(s.Audit)
+		return play(t, &own, steps...)
+	}
+
+	old := withOlderNode(clientsBase(t), "node2", 7)
+	removes := step{"node1", anna, &RemoveApp{Name: "ca"}}
+	removed := branch(old, putsApp(DeliverFile), removes)
+
+	replaced := seatInMode("100", Generated).CodeFacts
+	replaced.CodeSince = removed.Audit[len(removed.Audit)-1].Time.Add(time.Second)
+	rotates := step{"node1", daemon1, &ReportSeat{Slot: "payments", State: Active, CodeFacts: replaced}}
+
+	shortened := *old
+	shortened.Audit = slices.Clone(old.Audit[len(old.Audit)-1:])
+
+	for _, c := range []struct {
+		name          string
+		state         *State
+		payments, tls bool // their codes are known
+	}{
+		{"no application", old, false, false},
+		{"a removed application", removed, true, false},
+		{"its code was replaced", branch(removed, rotates), false, false},
+		{"it gets no codes any more", branch(old, putsApp(DeliverFile), putsApp(DeliverNone)), true, false},
+		{"it never got codes", branch(old, putsApp(DeliverNone), removes), false, false},
+		{"a shortened log", &shortened, true, true},
+	} {
+		for how, s := range map[string]*State{
+			"an upgrade": branch(c.state, step{"node2", daemon2, &SetNode{Node: testNode("node2")}}),
+			"a removal":  branch(c.state, step{"node1", anna, &RemoveNode{Node: "node2"}}),
+		} {
+			if payments, tls := CodeKnown(s, "payments"), CodeKnown(s, "tls"); payments != c.payments || tls != c.tls {
+				t.Errorf("%s, after %s: the codes are known: %t and %t", c.name, how, payments, tls)
+			}
+		}
+	}
+
+	if !removed.Slots["payments"].DeliveryEnded.IsZero() {
+		t.Error("the end of a delivery is noted before the upgrade")
+	}
+	if restoreOn(t, removed, "node1", "anna").Slots["payments"].DeliveryEnded.IsZero() {
+		t.Error("the restore of an older backup has forgotten the application")
+	}
+}
+
+func TestReturningTokenKeepsItsCodeSecret(t *testing.T) {
+	secret := clientAsksToSeal(t, clientsBase(t), RightCreate)
+	leaves := step{"node1", daemon1, &LeaveSlot{Slot: "payments", Serial: "100"}}
+	reclaims := func(mode string) step {
+		st := beginsMode(slotCreate, mode)
+		act := st.cmd.(*BeginAct)
+		act.Module = testSeat("100").Module
+		act.Token = "100"
+		act.Reclaims = true
+		return st
+	}
+
+	removed := play(t, secret, leaves)
+	wantReason(t, "manual mode", removed, reclaims(Manual), "code-guards-former-keys")
+	wantReason(t, "generated mode", removed, reclaims(Generated), "")
+	wantReason(t, "a new token", removed, beginsMode(slotCreate, Manual), "")
+	wantReason(t, "a withdrawn promise", play(t, secret, setsSealing(false, "new"), leaves), reclaims(Manual), "")
+}
+
+func TestTakenOverTokenWaitsForItsNewCode(t *testing.T) {
+	puts := func(mode string) step {
+		return step{"node2", anna, &PutSeat{Slot: "payments", Seat: seatInMode("200", mode)}}
+	}
+	waits := func(s *State) bool { return s.Slots["payments"].Seats["node2"].Waits }
+
+	if waits(play(t, withOlderNode(clientsBase(t), "node2", Protocol), puts(Manual))) {
+		t.Error("the token waits although no key has a promise")
+	}
+
+	secret := withOlderNode(clientAsksToSeal(t, clientsBase(t), RightCreate), "node2", Protocol)
+	opened := play(t, secret, puts(Manual))
+	if !waits(opened) || opened.Seals != nil {
+		t.Errorf("with its earlier code, the token waits: %t, and the orders are %+v", waits(opened), opened.Seals)
+	}
+	if s := play(t, opened, puts(Generated)); waits(s) || s.Seals != nil {
+		t.Errorf("with its new code, the token waits: %t, and the orders are %+v", waits(s), s.Seals)
+	}
+}

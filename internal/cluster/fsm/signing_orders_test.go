@@ -30,7 +30,7 @@ func ordersAll(s *State) {
 	s.Certificates[0].Label = []byte("ca")
 	s.Certificates[0].Evictable = true
 	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
-	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true, true}}
+	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true, true, "account/anna"}}
 	slot := s.Slots["payments"]
 	slot.DeliveryEnded = epoch
 	s.Slots["payments"] = slot

@@ -36,6 +36,9 @@ type Unmet struct {
 	// The client has asked for a non-extractable key, so Keyferry lets no person or program take it from a token. That request is met unless
 	// Attributes has it.
 	Promised bool `json:"promised,omitempty" since:"8"`
+
+	// Who has imported the file of a key that was non-extractable on its tokens. The key is then treated as if a client had asked for that.
+	ImportedBy string `json:"imported_by,omitempty" since:"8"`
 }
 
 // UnmetOf returns the requested attributes that a key still lacks. NotExtractable is left out while a promise holds without sealing, and

@@ -195,7 +195,7 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 		return err
 	}
 	seat.Adopted = s.adopted(c.Slot, seat, old, m)
-	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, seat, m)
+	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && (s.mustWait(slot, seat, m) || s.wouldDisclose(c.Slot, seat))
 	seat.Waits = seat.Waits || c.WentBack && seated && seat.Mode != old.Mode && !s.choosesMode(c.Slot, m.Node)
 	if seat.Mode != Shared && old.Mode == Shared {
 		slot.leaves(m.Node)
