@@ -29,6 +29,12 @@ var Console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
 // Host returns node1, the only node of a real cluster. Its acts are recorded as on any node.
 func Host(t testing.TB) *acts.Host {
 	t.Helper()
+	return HostAt(t, fsm.Protocol)
+}
+
+// HostAt is Host for a cluster that speaks a protocol, as during an upgrade.
+func HostAt(t testing.TB, protocol int) *acts.Host {
+	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -58,7 +64,7 @@ func Host(t testing.TB) *acts.Host {
 
 	cert := certificate(t)
 	node := fsm.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
-		Protocol: fsm.Protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
+		Protocol: protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
 	_, err = c.Apply(t.Context(), &fsm.CreateCluster{ID: fsm.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
 	must(err)
 	return h

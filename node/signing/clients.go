@@ -267,7 +267,7 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 		if len(change.Rights) == 0 {
 			return fsm.About("rights", &fsm.Error{Code: fsm.Invalid, Message: "choose at least one right, or revoke the client"})
 		}
-		c.Rights = normalizeRights(change.Rights)
+		c.Rights = normalizeRights(slices.Concat(change.Rights, retiredRights(old)))
 	}
 
 	// Unless the user has chosen it now, drop the purpose for new keys if the client no longer has that purpose or the right to create keys.
@@ -287,6 +287,12 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 		return err
 	}
 	return attributeError(s.h.Apply(ctx, c, actor))
+}
+
+// retiredRights returns the rights of a client that nobody can choose any more. A change keeps them, because taking the right
+// "non-extractable" withdraws the client's orders. The cluster drops that right without harm once all nodes are upgraded.
+func retiredRights(c fsm.SigningClient) []string {
+	return slices.DeleteFunc(slices.Clone(c.Rights), func(right string) bool { return slices.Contains(fsm.ClientRights(), right) })
 }
 
 // attributeError attributes a refusal of the cluster to a field of the client.
