@@ -62,6 +62,11 @@ func editKey(s *fsm.State, change func(*fsm.Held)) {
 	}
 }
 
+func addPromise(s *fsm.State) {
+	promise := fsm.Unmet{Slot: "ca", Key: root, Client: "web", Attributes: []string{fsm.NotExtractable}, Sealable: true, Promised: true}
+	s.Unmet = map[string]fsm.Unmet{root + " ca": promise}
+}
+
 func addClients(s *fsm.State) {
 	s.SigningClients = map[string]fsm.SigningClient{}
 	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
@@ -117,6 +122,12 @@ func TestKey(t *testing.T) {
 			"before an import",
 			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is active", "!Until all nodes", "!Backups |",
 			"!Who was told"}},
+		{name: "a request that is met", change: addPromise, want: []string{
+			"created as non-extractable, and no person or program can take it", "root on node1, node2 and node3 can take it", "!The key is extractable"}},
+		{name: "a request that waits", change: func(s *fsm.State) {
+			addPromise(s)
+			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) { seat.Mode = fsm.Manual })
+		}, want: []string{"has an order to become so. Until then it is extractable on node1, node2 and node3"}},
 		{name: "accounts", change: func(s *fsm.State) {
 			addAccount(s, "barred", fsm.CryptoOfficer)
 			addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")

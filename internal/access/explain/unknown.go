@@ -77,6 +77,10 @@ type copies struct {
 	readable    []string // its value is not sensitive
 	exposed     []string // it is extractable, and no key domain is proved to keep it
 	files       []string // a key domain keeps it in a software module
+
+	// Each of these is set if it is true of some copy in exposed.
+	ordered   bool // the key was created as non-extractable, and waits for its order
+	unguarded bool // no promise keeps the code of its token secret
 }
 
 func copiesOf(s *fsm.State, fp string) (c copies) {
@@ -98,6 +102,7 @@ func copiesOf(s *fsm.State, fp string) (c copies) {
 			case !h.Extractable:
 			case !h.Protected || in.Domain.ID == "" || in.OutsideDomain(node):
 				c.exposed = append(c.exposed, node)
+				c.addPromise(s, label, fp)
 			case in.Seats[node].Software:
 				c.files = append(c.files, node)
 			}
@@ -113,6 +118,17 @@ func copiesOf(s *fsm.State, fp string) (c copies) {
 		*names = slices.Compact(*names)
 	}
 	return c
+}
+
+// addPromise notes what follows for an extractable copy if the key was created as non-extractable.
+func (c *copies) addPromise(s *fsm.State, label, fp string) {
+	u := s.UnmetOf(label, fp)
+	if u.Promised && !u.MetWithoutSealing() {
+		c.ordered = true
+	}
+	if !u.MetWithoutSealing() || fsm.CodeKnown(s, label) {
+		c.unguarded = true
+	}
 }
 
 // nonExtractable reports whether tokens have the key, and none can export it.
@@ -131,6 +147,13 @@ func (c copies) summary() string {
 	case len(c.exposed) == 0:
 		return "The key is in a key domain, so its tokens let people use it, but not take it. Backups, and anyone with a token's SO PIN, can. " +
 			"Copies from before it was protected are not affected."
+	case !c.unguarded:
+		return "The key was created as non-extractable, and no person or program can take it from a token, " +
+			"because only the nodes know the authentication codes. It stays extractable for the nodes, which copy it and back it up, " +
+			"so root on " + some(c.exposed, "node") + " can take it."
+	case c.ordered:
+		return "The key was created as non-extractable, and has an order to become so. Until then it is extractable on " + some(c.exposed, "node") +
+			", so anyone who can log in to the token there can also take a copy."
 	}
 	return "The key is extractable on " + some(c.exposed, "node") + ", so anyone who can log in to the token there can also take a copy."
 }
