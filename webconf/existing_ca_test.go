@@ -199,7 +199,10 @@ func TestImportOriginal(t *testing.T) {
 	other, _ := wrappedKeyForm(t, nodes[1], "CA", "other", time.Now())
 	b.post(there, append(other, "original", fingerprint)...).wants(t, http.StatusUnprocessableEntity, "the file has another key")
 	b.post(there, fileFor(nodes[1], "label", "false")...).wants(t, http.StatusUnprocessableEntity, "has this key with the label")
-	b.follow(b.post(there, fileFor(nodes[1], "original", fingerprint)...)).wants(t, http.StatusOK, "The key signKey was imported on node2",
+
+	review := b.send(there, fileFor(nodes[1], "original", fingerprint)...)
+	review.wants(t, http.StatusConflict, "Can take the new copies of signKey", "will become non-extractable")
+	b.follow(b.confirmReview(review)).wants(t, http.StatusOK, "The key signKey was imported on node2", "The new copies become non-extractable too",
 		"The backups of node1 will never contain the key", "until a backup of node2 has it")
 
 	eventually(t, "node2 reports the key", func() bool { return held("node2").Fingerprint != "" })
@@ -207,6 +210,7 @@ func TestImportOriginal(t *testing.T) {
 		t.Errorf("node1 has %+v, and node2 %+v", first, second)
 	}
 	lacks(t, b.get(page), "Keyferry cannot copy this key")
+	b.get(page).wants(t, http.StatusOK, "through the import of a key that was non-extractable")
 }
 
 // TestRollOver follows the buttons from the page of a root CA's key that cannot be copied to both link certificates.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/keys/sealing"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 	"github.com/keyferry/keyferry/pubkey"
@@ -206,8 +207,14 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), %s, on node/%s", made.Type, n.names(key.ID), acts.Short(made.Fingerprint), origin, i.h.Name())}
-	if n.Escrow {
+	keepsProtection := fsm.OnlySealed(i.h.State(), slot, made.Fingerprint)
+	if n.Escrow || keepsProtection { // the cluster protects only a key that the act names
 		act.Key = fsm.ActKey{Fingerprint: made.Fingerprint, Label: n.Label}
+	}
+	if keepsProtection && i.h.State().Protocol() < fsm.ProtocolPromises {
+		return Created{}, acts.Refuse("this key is non-extractable in slot %q, and its new copies keep that protection only once all nodes are upgraded", slot)
+	}
+	if n.Escrow {
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return Created{}, err
 		}
@@ -236,6 +243,9 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return err
 	})
 
+	if keepsProtection {
+		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
+	}
 	return made, err
 }
 

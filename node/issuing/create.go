@@ -61,6 +61,8 @@ type Created struct {
 	Warning string `json:"warning,omitempty"`
 	// Limit says why PKCS#11 clients cannot use the key as it was meant.
 	Limit string `json:"limit,omitempty"`
+	// Protection says how an imported key stays protected, if it was non-extractable on the tokens of its slot.
+	Protection string `json:"protection,omitempty"`
 }
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only

@@ -228,13 +228,17 @@ func (c *comparison) listBroughtSeals(label string) {
 		if o, _ := sealing.OrderOf(c.After, label, k.Fingerprint); len(o.Nodes) > 0 { // compareSealing lists it
 			continue
 		}
+		if act.Act == "key.import" && fsm.OnlySealed(c.After, label, k.Fingerprint) {
+			c.listOriginal(label, k)
+			continue
+		}
 
 		key := c.After.LastKnown(label, "", k.Fingerprint)
 		key.Fingerprint = k.Fingerprint
 		key.Extractable = true
 		_, ordered := fsm.SealOrderOf(c.After, label, key)
 		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal && act.Act != "key.import" // the settings may cover its type; see listNewKeySeal
-		restored := act.Act != "key.import" && fsm.WasSealed(c.After, label, k.Fingerprint)    // a key file gets no order from its history
+		restored := act.Act != "key.import" && fsm.WasSealed(c.After, label, k.Fingerprint)    // no token has it, so its file is a new start
 		if ordered || unknown || restored {
 			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
 		}
@@ -243,6 +247,20 @@ func (c *comparison) listBroughtSeals(label string) {
 	if len(names) > 0 {
 		slices.Sort(names)
 		c.listSeals(label, names, "any copies and backups that are still missing")
+	}
+}
+
+// listOriginal says how a non-extractable key stays protected when its file is imported.
+func (c *comparison) listOriginal(label string, key fsm.ActKey) {
+	name := cmp.Or(key.Label, key.Fingerprint)
+	if !sealing.OriginalGetsOrder(c.After, label, key.Fingerprint) {
+		c.add(Keys, "Key "+name, "%s", sealing.ForOriginal(c.After, label, key.Fingerprint))
+		return
+	}
+
+	c.listSeals(label, []string{name}, "its copies on the other nodes and a backup on another machine")
+	if fsm.CodeKnown(c.After, label) {
+		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can take the new copies of %s for as long as they are extractable.", name)
 	}
 }
 
@@ -350,6 +368,6 @@ func underWay(state coverage.WayState) bool {
 func (s sealingStep) needsPerson(key string, left []sealing.Condition) bool {
 	return slices.ContainsFunc(left, func(w sealing.Condition) bool {
 		unreleased := w.Need == sealing.Copy && s.is[fsm.Pair{Key: key, Node: w.Node}] == coverage.WayReleases && !slices.Contains(s.helps, w.Need)
-		return unreleased || w.Need == sealing.Mode || w.Need == sealing.SecondToken || w.Need == sealing.Code || w.Need == sealing.Destination
+		return unreleased || w.NeedsPerson()
 	})
 }

@@ -136,3 +136,30 @@ func TestNoPromiseForATokenThatCannotSeal(t *testing.T) {
 	checkSays(t, dryRun(t, mixed, setSync(some)), Final, "Slot "+slot, noWayBack)
 	checkSays(t, dryRun(t, withSync(mixed, some), setSync(all)), Keys, "Slot "+slot, "Keys stay extractable on node3")
 }
+
+func TestImportingTheFileOfANonExtractableKey(t *testing.T) {
+	sealed := firstKey
+	sealed.Extractable = false
+	secret := withoutKey(healthy(2), "node1", firstKey)
+	secret = changed(secret, func(s *fsm.State) {
+		inv := s.Keys[slot]["node2"]
+		inv.Keys = statetest.Set(inv.Keys, sealed.Fingerprint, sealed)
+		s.Keys = statetest.Set(s.Keys, slot, statetest.Set(s.Keys[slot], "node2", inv))
+	})
+	known := withSlot(secret, func(slot *fsm.Slot) {
+		seat := slot.Seats["node2"]
+		seat.Mode = fsm.Manual
+		slot.Seats = statetest.Set(slot.Seats, "node2", seat)
+	})
+
+	imports := act("key.import")
+	imports.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: firstKey.Fingerprint, Label: firstKey.Label})
+
+	r := dryRun(t, known, imports)
+	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0001) will become non-extractable after its copies")
+	checkSays(t, r, Access, "Anyone who can log in to a token of slot "+slot, "Can take the new copies of key-0001")
+
+	r = dryRun(t, secret, imports)
+	checkSays(t, r, Final, "Slot "+slot, "")
+	checkSays(t, r, Keys, "Key key-0001", "only the nodes know")
+}

@@ -80,7 +80,7 @@ func (w *world) importOriginal(t target) error {
 		return err
 	}
 
-	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file); err != nil {
+	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--confirm"); err != nil {
 		return err
 	}
 	if err := w.eventually(func() error { return w.checkOnAllTokens(t.k) }); err != nil {

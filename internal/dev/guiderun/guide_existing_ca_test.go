@@ -111,7 +111,7 @@ func init() {
 			w.On("node1").Await("keyferry keys import LegacyCA ocsp.key --if-not-exists 2>&1", "Unchanged")
 			refuses(w, "openssl genpkey -algorithm ed25519 -out wrong.key; keyferry keys import LegacyCA wrong.key", "has none of the keys of slot")
 		}},
-		{Block: "keys show", Until: `(?s)Backup +backed up.*(node\d +present .*){3}`},
+		{Block: "keys show", Until: `(?s)Backup +backed up.*Non-extractable +yes.*(node\d +present .*){3}`},
 		{Block: "keys create", After: func(w *World) {
 			refuses(w, "keyferry keys certify LegacyCA signKey-2027 --like testKey", "has no certificate on the token")
 			w.On("node1").Await("keyferry keys request LegacyCA signKey-2027 --like signKey | openssl req -noout -subject", "Example Legacy CA")

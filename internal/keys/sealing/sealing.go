@@ -33,6 +33,11 @@ type Condition struct {
 	Node string // for Copy
 }
 
+// NeedsPerson reports whether the nodes never meet the condition by themselves.
+func (c Condition) NeedsPerson() bool {
+	return c.Need == Mode || c.Need == SecondToken || c.Need == Code || c.Need == Destination
+}
+
 // An Order is an order to seal a key that still has an extractable copy.
 type Order struct {
 	fsm.SealOrder

@@ -10,6 +10,8 @@ func SealOrdered(o fsm.SealOrder) string {
 		return ""
 	case o.Cause == fsm.SealForClient:
 		by += ", which has created the key"
+	case o.Cause == fsm.SealForImport:
+		by += ", through the import of a key that was non-extractable"
 	case o.Cause == fsm.SealForRestore:
 		by += ", through the restore of a key that was non-extractable or about to become so"
 	case o.By == "":

@@ -74,6 +74,9 @@ func (i keyImport) runOriginal(c *base.Call, f *base.Form, n issuing.NewKey, fin
 
 	note := fmt.Sprintf("The key %s was imported on %s with the same label and ID. It can now be copied from there. %s",
 		made.Label, made.Node, r.BackupAdvice(before.KeyCoverage))
+	if made.Protection != "" {
+		note += " " + made.Protection
+	}
 	if !r.Certified && i.certificates.Own != nil {
 		return finishKeyImport(c, made, note, i.certificates, i.others)
 	}

@@ -53,6 +53,9 @@ func importOriginal(ctx context.Context, a *base.App, d api.GetKeyResponse, n is
 	fmt.Fprintf(a.Out, "The file has the key %s, which could not be copied. It was imported on %s with the same label and ID, "+
 		"and can now be copied from there.\n", base.Printable(d.Key.Label), made.Node)
 	fmt.Fprintln(a.Out, d.Remedies.BackupAdvice(d.KeyCoverage))
+	if made.Protection != "" {
+		fmt.Fprintln(a.Out, base.Printable(made.Protection))
+	}
 	if n.Escrow {
 		a.WarnOfEscrow(ctx, d.Slot, made.Fingerprint)
 	}

@@ -62,13 +62,15 @@ func keyCustodyRows(d api.GetKeyResponse, row func(...any)) {
 		row("Non-extractable", "not yet: "+d.Sealing)
 	} else if len(d.Copies) > 0 && !slices.ContainsFunc(d.Copies, mayLeave) {
 		row("Non-extractable", "yes")
+	} else if d.Unmet.MetWithoutSealing() && d.Unmet.ImportedBy != "" {
+		row("Non-extractable", "for people and programs, as before its file was imported; the nodes can copy it and back it up")
 	} else if d.Unmet.MetWithoutSealing() {
 		row("Non-extractable", "for people and programs, as the client "+d.Unmet.Client+" asked; the nodes can copy it and back it up")
 	}
 	if ordered := words.SealOrdered(d.SealOrder); ordered != "" {
 		row("Ordered", ordered)
 	}
-	if u := d.Unmet; len(u.Attributes) > 0 {
+	if u := d.Unmet; len(u.Attributes) > 0 && u.ImportedBy == "" {
 		row("Not as requested", "the client "+u.Client+" asked for "+strings.Join(u.Attributes, ", "))
 	}
 	if len(d.Clients) > 0 {
