@@ -277,6 +277,12 @@ var explanations = map[*Kind]string{
 		"adopt a clone of the token that the HSM's own tools have made, import the original key file, or roll over to a new key. " +
 		"If none is possible, back up the HSM with its own tools, and end the alert by [accepting that the keys stay in that " +
 		"HSM](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
+	keysStillExtractable: "A program has asked for a non-extractable key, or somebody has imported the file of such a key. " +
+		"The key has an [order to become non-extractable](non-extractable-keys.md#what-an-order-waits-for), " +
+		"and until that has run, anyone with an authentication code of the slot can take the key. " +
+		"The alert says what the order waits for, which is often a destination for backups on another machine. " +
+		"It appears after one minute if a person has to act, and otherwise after ten minutes. " +
+		"Provide what is missing, or [withdraw the order](non-extractable-keys.md#withdraw-an-order).",
 	programLocksKeys: "A non-extractable key has appeared on a token after the slot was created. " +
 		"Most programs create such keys if they load the HSM's own module, so the program's next key would stay on one node too. " +
 		"[Connect the program](../guides/connect-a-program.md) through Keyferry's module, and its new keys reach every node. " +
