@@ -67,7 +67,7 @@ func TestDeletionByPages(t *testing.T) {
 
 	eventually(t, "both nodes have the key", both)
 	others := 0
-	remove := func() {
+	awaitMark := func() {
 		t.Helper()
 		before := markOf(t, program)
 		others++
@@ -76,6 +76,12 @@ func TestDeletionByPages(t *testing.T) {
 		if err := a.Keys.Look(t.Context(), "Zones"); err != nil { // once that has ended
 			t.Fatal(err)
 		}
+	}
+
+	remove := func() {
+		t.Helper()
+		awaitMark() // this may be the late mark for the previous deletion, which covers no further keys
+		awaitMark()
 
 		o, err := program.Objects(t.Context(), 0, true)
 		if err != nil {
