@@ -40,7 +40,7 @@ func signingRoutes() []base.Route {
 		base.Get(SigningPath+"/:name/edit", fsm.MayManageKeys, base.WithObject(managedClient, editClientPage)),
 		base.Post(SigningPath+"/:name/edit", fsm.MayManageKeys, changeSigningClient),
 
-		base.Get(SigningPath+"/:name", fsm.MayView, signingClientPage).Forwardable(),
+		base.Get(SigningPath+"/:name", fsm.MayView, signingClientPage),
 		base.Get(SigningPath+"/:name/revoke", fsm.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
 		base.Get(SigningPath+"/:name/open", fsm.MayManageKeys, openClientPage),
 		base.Post(SigningPath+"/:name/open", fsm.MayManageKeys, openSigningClient),
