@@ -123,16 +123,8 @@ func (c *Cluster) readyClient() *ReadyClient {
 	return &ReadyClient{Module: c.opts.ClientModule, PIN: c.client.pin, Env: map[string]string{socketVariable: c.client.socket}}
 }
 
-func (c *Cluster) printClient() {
-	switch {
-	case c.opts.ClientModule == "":
+func (c *Cluster) printMissingModule() {
+	if c.opts.ClientModule == "" {
 		fmt.Fprint(c.opts.Out, "\nThe demo has no PKCS#11 client, because keyferry-node-pkcs11.so is not installed. Install the package, or use \"make demo\".\n")
-	case c.client != nil:
-		fmt.Fprintf(c.opts.Out, `
-Programs on the nodes use the slot %q through Keyferry's PKCS#11 module. Create a key with it:
-
-    . %s
-    pkcs11-tool --module $MODULE --pin $PIN --keypairgen --key-type EC:prime256v1 --label app --id 0a
-`, ManualSlot, c.shellScript())
 	}
 }

@@ -38,10 +38,10 @@ as an authority, or compare the fingerprint in the browser with the one that "ke
 		c.printSuggestions()
 	default:
 		c.printRootCA()
-		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the authentication code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
+		fmt.Fprintf(c.opts.Out, "\nThe authentication code of the slot %q is %s. Create a key there, on node1:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
 	}
 
-	c.printClient()
+	c.printMissingModule()
 	c.printCards()
 	fmt.Fprintf(c.opts.Out, `
 Use the command line on node1, or on another node:
@@ -124,7 +124,7 @@ func (c *Cluster) printSuggestions() {
 	fmt.Fprintf(c.opts.Out, `
 Three things to try:
 
-1. Open "Keys", create a key on node1 with another program, and watch it reach the other nodes:
+1. Open "Keys", create a key on node1 with a PKCS#11 program, and watch it reach the other nodes:
 
 %[1]s
 
@@ -142,8 +142,13 @@ Its files are in %[5]s. The authentication code of the slot %[6]q is %[7]s.
 `, c.keyCommand(), c.Nodes[NodeCount-1].daemon.Process.Pid, SigningLabel, c.saved.RecoveryCode, filepath.Join(c.opts.Dir, backupDir), ManualSlot, c.saved.PIN)
 }
 
-// keyCommand returns an indented command that creates a key on the first node.
+// keyCommand returns an indented command that creates a key on the first node: through Keyferry's module, or else the HSM's own.
 func (c *Cluster) keyCommand() string {
+	if c.client != nil {
+		return fmt.Sprintf(`    . %s
+    pkcs11-tool --module $MODULE --pin $PIN --keypairgen --key-type EC:prime256v1 --label my-key --id 02`, c.shellScript())
+	}
+
 	m := c.Nodes[0].Config.Modules[0]
 	return fmt.Sprintf(`    SOFTHSM2_CONF=%s \
     pkcs11-tool --module %s --token-label %s --login --pin %s \
