@@ -33,7 +33,7 @@ type Condition struct {
 	Node string // for Copy
 }
 
-// NeedsPerson reports whether the nodes never meet the condition by themselves.
+// NeedsPerson reports whether the condition is met only after a person acts.
 func (c Condition) NeedsPerson() bool {
 	return c.Need == Mode || c.Need == SecondToken || c.Need == Code || c.Need == Destination
 }

@@ -13,7 +13,7 @@ import (
 // This file reports keys that were created as non-extractable, and that an authentication code can still take.
 
 const (
-	// exposedGrace is how long such a key may wait for the copies and the backup that the nodes make by themselves.
+	// exposedGrace is how long such a key may wait for the copies and the backup that the nodes make automatically.
 	exposedGrace = 10 * time.Minute
 
 	// stalledGrace applies instead if its order waits for a person.
