@@ -9,6 +9,8 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
 )
 
@@ -39,7 +41,7 @@ func BenchmarkActivate(b *testing.B) {
 	var labels []string
 	for i := range activateSlots {
 		labels = append(labels, fmt.Sprintf("slot %02d", i))
-		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: labels[i], Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: labels[i], Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -66,12 +68,12 @@ func BenchmarkActivate(b *testing.B) {
 
 // activateAll closes the slots, and measures how long it takes to open them.
 func activateAll(b *testing.B, m *node.Member, labels []string) time.Duration {
-	a := node.Activation{}
+	a := custody.Activation{}
 	for _, label := range labels {
 		if err := m.Slots.Deactivate(b.Context(), console, label); err != nil {
 			b.Fatal(err)
 		}
-		a.Codes = append(a.Codes, node.CodeFor{Slot: label, Code: []byte(code)})
+		a.Codes = append(a.Codes, custody.CodeFor{Slot: label, Code: []byte(code)})
 	}
 	began := time.Now()
 	job, err := m.Custody.Activate(b.Context(), console, a)

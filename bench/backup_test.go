@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
 )
 
@@ -23,7 +24,7 @@ func BenchmarkBackup(b *testing.B) {
 	const keys = 5000
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "backup", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "backup", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 

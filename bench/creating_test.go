@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/issuing"
 	requests "github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // BenchmarkSigningWhileCreating reports the slowest P-256 signature while RSA-4096 keys are created as by `keyferry keys create`.
@@ -20,7 +20,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
 	for _, label := range []string{"code", "other"} {
-		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}

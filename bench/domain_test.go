@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // BenchmarkDomain is BenchmarkTravel in a slot with a key domain and in an ordinary one. They take turns, so both have the same load.
@@ -31,7 +31,7 @@ func BenchmarkDomain(b *testing.B) {
 	for _, label := range labels {
 		for _, m := range c.nodes {
 			nodetest.CatchUp(b, c.nodes[0], m)
-			slot := node.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic, Domain: label == "domain"}
+			slot := slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic, Domain: label == "domain"}
 			if err := m.Slots.Create(b.Context(), console, slot); err != nil {
 				b.Fatal(err)
 			}

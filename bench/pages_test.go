@@ -25,6 +25,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"golang.org/x/sys/unix"
@@ -140,7 +141,7 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	tokens, serial := certifiedToken(b, keys)
 	c := newClusterWith(b, nodes, tokens)
 	create := func(m *node.Member) error {
-		return m.Slots.Create(b.Context(), console, node.NewSlot{Label: largeSlot, Mode: fsm.Manual, Code: []byte(code), Serial: serial})
+		return m.Slots.Create(b.Context(), console, slots.NewSlot{Label: largeSlot, Mode: fsm.Manual, Code: []byte(code), Serial: serial})
 	}
 
 	if err := create(c.nodes[0]); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	requests "github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/miekg/pkcs11"
 )
@@ -31,7 +32,7 @@ import (
 func BenchmarkSigning(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "code", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "code", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 

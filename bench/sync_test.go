@@ -14,6 +14,8 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
 )
 
@@ -126,7 +128,7 @@ type filled struct {
 func (c *benchCluster) fill(b *testing.B, label, kind string, n int) filled {
 	for _, m := range c.nodes {
 		for _, l := range []string{label, label + " bare"} {
-			if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: l, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+			if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: l, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -242,8 +244,8 @@ func (c *benchCluster) settle(b *testing.B, label string, n int) {
 	}
 }
 
-func (c *benchCluster) finish(b *testing.B, m *node.Member) func(*node.Job, error) node.Job {
-	return func(job *node.Job, err error) node.Job {
+func (c *benchCluster) finish(b *testing.B, m *node.Member) func(*acts.Job, error) acts.Job {
+	return func(job *acts.Job, err error) acts.Job {
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // A stock is a SoftHSM token that is filled once and then copied, because importing its keys would take much longer.
@@ -38,8 +38,8 @@ func newStock(b *testing.B, label string, keys int) stock {
 }
 
 // slot returns the request for a slot with a copy of the token, whose keys stay where they are.
-func (s stock) slot() node.NewSlot {
-	return node.NewSlot{Label: s.label, Mode: fsm.Manual, Code: []byte(code), Serial: s.serial, Sync: fsm.ByHand}
+func (s stock) slot() slots.NewSlot {
+	return slots.NewSlot{Label: s.label, Mode: fsm.Manual, Code: []byte(code), Serial: s.serial, Sync: fsm.ByHand}
 }
 
 // copyTo puts the token among those in a directory.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
 )
 
@@ -25,7 +25,7 @@ func BenchmarkTravel(b *testing.B) {
 	const keys = 100 // made at most 0.7 s apart
 	c := newCluster(b, 3)
 	for _, m := range c.nodes {
-		if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: "travel", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "travel", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // An rsaHSM wraps keys only by RSA. start returns its module and the serial number of a token.
@@ -79,7 +80,7 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	c := &rsaCluster{members: members, devices: members[:len(hsms)], soft: members[len(hsms)], prints: map[string]string{}}
 	for i, m := range c.devices {
 		if err := m.Slots.Create(t.Context(), console,
-			NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
+			slots.NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
 			t.Fatal(err)
 		}
 	}

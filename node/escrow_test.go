@@ -166,7 +166,7 @@ func TestEscrow(t *testing.T) {
 	refused("a slot that has another key with the ID", err, "Rename or remove that key, or choose another slot")
 	atTheSameTime := make(chan error)
 
-	begun := make(chan *Job, 2)
+	begun := make(chan *acts.Job, 2)
 	try := func(approvers ...fsm.Actor) error {
 		job, err := recovered(t, a, carl, back, approvers...)
 		if err == nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // addNetworkHSM gives a node a simulated network HSM with one token, which another program has open.
@@ -32,7 +33,7 @@ func addNetworkHSM(t *testing.T, c *Config, slot string) (_ *hsmtest.Network, _ 
 
 func takeNetworkToken(t *testing.T, m *Member, slot, serial string) {
 	t.Helper()
-	n := NewSlot{Label: slot, Module: "network", Serial: serial, Mode: fsm.Manual, Code: []byte(hsmtest.Code)}
+	n := slots.NewSlot{Label: slot, Module: "network", Serial: serial, Mode: fsm.Manual, Code: []byte(hsmtest.Code)}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // limitedDevice is a stand-in that no profile knows.
@@ -30,9 +31,9 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 	})...)
 
 	for i, m := range members {
-		n := NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}
+		n := slots.NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}
 		if i == count-1 {
-			n = NewSlot{Label: rigSlot, Module: "softhsm", Mode: fsm.Manual, Code: []byte(manualCode)}
+			n = slots.NewSlot{Label: rigSlot, Module: "softhsm", Mode: fsm.Manual, Code: []byte(manualCode)}
 		}
 		nodetest.CatchUp(t, members[max(i-1, 0)], m)
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {

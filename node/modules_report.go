@@ -32,7 +32,7 @@ func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 				h.Model = t.Model
 				h.Firmware = t.Firmware
 			}
-			if t.Use == UseFree {
+			if t.Use == modules.UseFree {
 				continue
 			}
 			h.Tokens = append(h.Tokens, hsms.Token{Serial: t.Serial, Label: t.Label, Slot: t.Slot, Admin: t.Use == modules.UseAdmin, Connected: true,

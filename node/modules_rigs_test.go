@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // rigSlot is the slot of tests with rigs.
@@ -78,7 +79,7 @@ func rigCluster(t *testing.T, rigs ...rig) []rigNode {
 // joinRig creates the slot on a new token, or else on the one that the device has.
 func joinRig(t *testing.T, m *Member, code string) rigNode {
 	t.Helper()
-	n := NewSlot{Label: rigSlot, Module: "device", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.ByHand}
+	n := slots.NewSlot{Label: rigSlot, Module: "device", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.ByHand}
 	refused := m.Slots.Create(t.Context(), console, n)
 	if refused != nil {
 		for _, v := range m.Modules.List(t.Context(), true) {

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // vendors gives each node the HSM of a maker: "luna", or "luna, open" where private keys may leave. It returns the nodes in a
@@ -38,7 +39,7 @@ func vendors(t *testing.T, label string, makers ...string) []*Member {
 	for _, m := range members {
 		d := devices[m.Name()]
 		if err := m.Slots.Create(t.Context(), console,
-			NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
+			slots.NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
 			t.Fatal(err)
 		}
 	}

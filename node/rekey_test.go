@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -174,10 +175,10 @@ func TestReplaceKeys(t *testing.T) {
 		if err := b.Trail.Export(t.Context(), console, &file, time.Time{}, time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		if v, err := VerifyAudit(&file, c.Identity.Owner()); err != nil || !v.Intact() || !v.Anchored {
+		if v, err := audit.Verify(&file, c.Identity.Owner()); err != nil || !v.Intact() || !v.Anchored {
 			t.Errorf("the exported trail: %+v, %v", v, err)
 		}
-		if v, err := VerifyAudit(bytes.NewReader(file.Bytes()), nil); err != nil || len(v.Signed) == 0 && v.Last > 0 {
+		if v, err := audit.Verify(bytes.NewReader(file.Bytes()), nil); err != nil || len(v.Signed) == 0 && v.Last > 0 {
 			t.Logf("%+v %v", v, err)
 		}
 	})

@@ -353,8 +353,8 @@ func TestRestoreInterrupted(t *testing.T) {
 	}
 
 	release()
-	list, err := m.Sync.Packages(PackageFilter{})
-	if err != nil || len(list) != 1 || list[0].State != PackageWaiting || !list[0].ForMe {
+	list, err := m.Sync.Packages(coverage.PackageFilter{})
+	if err != nil || len(list) != 1 || list[0].State != coverage.PackageWaiting || !list[0].ForMe {
 		t.Fatalf("packages: %+v, %v", list, err)
 	}
 	if p, err := m.Sync.Preview(t.Context(), console, list[0].SHA256); err != nil || p.New != 1 {

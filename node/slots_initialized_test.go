@@ -45,7 +45,7 @@ func TestInitializedByOthers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: label, Serial: made.Serial, Mode: mode, Code: []byte(manualCode)}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: made.Serial, Mode: mode, Code: []byte(manualCode)}); err != nil {
 			t.Fatal(err)
 		}
 		newKey(t, m, label, ecKey("in "+label))

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -79,7 +80,7 @@ func TestKeptCode(t *testing.T) {
 			}
 
 			if name != "sc-hsm" {
-				if err := m.Custody.Publish(t.Context(), console, NewCustody{Slot: "ManagementCA", Threshold: 2}); !acts.IsRefusal(err) ||
+				if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "ManagementCA", Threshold: 2}); !acts.IsRefusal(err) ||
 					!strings.Contains(err.Error(), "only the HSM's own tools") {
 					t.Errorf("a code for custodians: %v", err)
 				}

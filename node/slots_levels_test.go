@@ -30,7 +30,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 
 	one := members[0]
 	two := members[1]
-	if err := one.Slots.Create(t.Context(), console, NewSlot{
+	if err := one.Slots.Create(t.Context(), console, slots.NewSlot{
 		Label:  "demo",
 		Module: "nshield",
 		Serial: token.Serial,
@@ -40,7 +40,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := two.Slots.Create(t.Context(), console, NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
 

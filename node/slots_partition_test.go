@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // The cluster knows what each key is for: from its creator, from its certificate, and of keys that other programs have created. A slot takes
@@ -18,7 +19,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	two := members[1]
 
 	for _, m := range members {
-		if err := m.Slots.Create(t.Context(), console, NewSlot{Label: "ca", Mode: fsm.Generated, OpenAlone: true, Sync: fsm.ByHand}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Mode: fsm.Generated, OpenAlone: true, Sync: fsm.ByHand}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // takeAgain removes the slot from node1, and creates it there with the same token.
@@ -19,7 +20,7 @@ func (r retiring) takeAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	n := NewSlot{Label: "zones", Mode: fsm.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
+	n := slots.NewSlot{Label: "zones", Mode: fsm.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}

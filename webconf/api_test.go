@@ -201,18 +201,18 @@ func apiSyncTest(t *testing.T, first, second *appliance, one, two *socket) {
 	t.Helper()
 	token := first.application(t, "a/b c")
 	one.waitForKey(token)
-	var coverage []coverage.KeyCoverage
-	one.ask(get, "/coverage", nil, http.StatusOK, &coverage)
-	if len(coverage) != 2 || coverage[0].Nodes["node1"] != node.Present {
-		t.Fatalf("keys made a moment ago: %+v", coverage)
+	var keys []coverage.KeyCoverage
+	one.ask(get, "/coverage", nil, http.StatusOK, &keys)
+	if len(keys) != 2 || keys[0].Nodes["node1"] != coverage.Present {
+		t.Fatalf("keys made a moment ago: %+v", keys)
 	}
 	eventually(t, "node2 says what it lacks", func() bool {
-		coverage = nil
-		one.ask(get, "/coverage", nil, http.StatusOK, &coverage)
-		return coverage[0].Nodes["node2"] == node.Missing
+		keys = nil
+		one.ask(get, "/coverage", nil, http.StatusOK, &keys)
+		return keys[0].Nodes["node2"] == coverage.Missing
 	})
 	eventually(t, "node2 can receive", func() bool { return first.State().Slots["a/b c"].Seats["node2"].Receiver != "" })
-	var plan node.Plan
+	var plan coverage.Plan
 	one.ask(get, "/sync/plan?slot=a%2Fb+c&to=node2", nil, http.StatusOK, &plan)
 	if len(plan.Keys) != 2 || len(plan.Receivers) != 1 || plan.Receivers[0].Lacks != 2 {
 		t.Errorf("plan: %+v", plan)
@@ -225,12 +225,12 @@ func apiSyncTest(t *testing.T, first, second *appliance, one, two *socket) {
 		t.Fatalf("job: %+v", job)
 	}
 	digest := job.Result
-	var list []node.PackageView
+	var list []coverage.PackageView
 	one.ask(get, "/sync/packages?state=waiting", nil, http.StatusOK, &list)
 	if len(list) != 1 || list[0].SHA256 != digest || !list[0].Mine || !list[0].Here || list[0].Detail != "pending on node2" {
 		t.Errorf("packages: %+v", list)
 	}
-	var staged node.Staged
+	var staged coverage.Staged
 	one.ask(get, "/sync/packages/"+digest, nil, http.StatusOK, &staged)
 	file := one.send(get, "/sync/packages/"+digest+"/file", "", nil)
 	h := one.send(head, "/sync/packages/"+digest+"/file", "", nil)

@@ -16,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -87,7 +86,9 @@ func TestLaterKeyOnTPM(t *testing.T) {
 		if err := json.Unmarshal([]byte(n.must("", "coverage", "-o", "json")), &list); err != nil {
 			t.Fatal(err)
 		}
-		return slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == "later" && k.Nodes["node1"] == node.Present })
+		return slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool {
+			return k.Key.Label == "later" && k.Nodes["node1"] == coverage.Present
+		})
 	})
 
 	tool("--change-pin", "--new-pin", "another code")

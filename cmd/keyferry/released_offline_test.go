@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // offlineRoot is the slot of the offline machine, and the label of its key.
@@ -76,7 +76,7 @@ func (n *releasedNode) checkRoot(name string) {
 	}
 
 	n.wait("the token has the root key", func() bool {
-		return n.field("0.nodes."+name, "coverage") == string(node.Present) && n.field("0.key.fingerprint", "coverage") == n.Keys[0].Fingerprint
+		return n.field("0.nodes."+name, "coverage") == string(coverage.Present) && n.field("0.key.fingerprint", "coverage") == n.Keys[0].Fingerprint
 	})
 }
 

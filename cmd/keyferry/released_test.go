@@ -271,7 +271,7 @@ func (n *releasedNode) checkKeys(name string, want []releasedKey) {
 		}
 		got = nil
 		for _, k := range list {
-			if k.Nodes[name] == node.Present {
+			if k.Nodes[name] == coverage.Present {
 				got = append(got, releasedKey{k.Slot, k.Key.Label, k.Key.ID, k.Key.Fingerprint})
 			}
 		}

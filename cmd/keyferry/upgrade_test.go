@@ -260,7 +260,9 @@ func (u *upgrade) removeSlot() (returns func()) {
 		u.done(u.Nodes[1].Await(u.t.Context(), "the key of the removed slot is on both tokens", func() (bool, error) {
 			var keys []coverage.KeyCoverage
 			err := json.Unmarshal([]byte(u.must(1, "", "coverage", "-o", "json")), &keys)
-			return slices.ContainsFunc(keys, func(k coverage.KeyCoverage) bool { return k.Key.Label == "stored" && k.Nodes["node2"] == node.Present }), err
+			return slices.ContainsFunc(keys, func(k coverage.KeyCoverage) bool {
+				return k.Key.Label == "stored" && k.Nodes["node2"] == coverage.Present
+			}), err
 		}))
 	}
 }
@@ -275,18 +277,18 @@ func (u *upgrade) noAlerts() {
 
 // missing says what a node does not know of that was made.
 func (u *upgrade) missing(i int) string {
-	var coverage []coverage.KeyCoverage
+	var keys []coverage.KeyCoverage
 	var apps []json.RawMessage
 	var trails [2][]fsm.Entry
-	for out, question := range map[any][]string{&coverage: {"coverage"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
+	for out, question := range map[any][]string{&keys: {"coverage"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
 		u.done(json.Unmarshal([]byte(u.must(i, "", append(question, "-o", "json")...)), out))
 	}
 	u.done(json.Unmarshal([]byte(u.must((i+1)%len(u.Nodes), "", "audit", "--limit", "1", "-o", "json")), &trails[1]))
 	there, why := map[string]bool{}, map[string]string{}
-	for _, k := range coverage {
+	for _, k := range keys {
 		there[k.Key.Label], why[k.Key.Label] = true, fmt.Sprint(k.Nodes, k.Reasons)
 		for _, n := range u.Nodes {
-			there[k.Key.Label] = there[k.Key.Label] && k.Nodes[n.Name] == node.Present
+			there[k.Key.Label] = there[k.Key.Label] && k.Nodes[n.Name] == coverage.Present
 		}
 	}
 	for _, key := range u.keys {

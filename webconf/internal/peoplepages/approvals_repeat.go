@@ -7,7 +7,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -19,7 +18,7 @@ import (
 
 // RequestView shows a request for approval, and how its requester runs the approved action.
 type RequestView struct {
-	node.ApprovalView
+	approvals.View
 	Send   string // the target of the kept form; empty if none is kept
 	Fields []base.Given
 	Page   string // the page on which to run it manually
@@ -31,7 +30,7 @@ type RequestView struct {
 
 // NewRequestView returns the data of the page of a request. form is the one that has made it, if that is kept.
 func NewRequestView(v *situation.Situation, a approvals.View, form base.SavedForm) RequestView {
-	r := RequestView{ApprovalView: a, Page: v.PageOn(a.Node, actPagePath(a)), There: a.Node != v.Node}
+	r := RequestView{View: a, Page: v.PageOn(a.Node, actPagePath(a)), There: a.Node != v.Node}
 	if act, begins := v.State.Approvals[a.ID].Asks().(*fsm.BeginAct); begins && act.Token != "" { // the form for that token
 		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, fsm.CodeFacts{Kept: act.Kept})}}.Encode()
 	}
