@@ -44,7 +44,7 @@ build: ## Start: build bin/keyferry with its HSM worker and PKCS#11 module, and 
 	pkcs11/build bin/keyferry-pkcs11.so
 
 deb: deps-build ## Start: build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3
-	GO=$(GO) $(GO) run -buildvcs=false ./internal/dev/packaging deb $(VERSION) $(DIST)
+	GO=$(GO) $(GO) run -buildvcs=false ./tools/packaging deb $(VERSION) $(DIST)
 deb release test-release: export MAINTAINER := $(MAINTAINER)
 
 # A release has fixed compilers, so that anybody can build the same bytes. Zig compiles C for each processor and C library.
@@ -65,7 +65,7 @@ release: deps-build release-tools ## Release: build everything that users downlo
 	@packaging/release/evidence --check-key >/dev/null
 	@mkdir -p bin
 	GO=$(GO) packaging/release/advisories >bin/advisories
-	GO=$(GO) $(GO) run -buildvcs=false ./internal/dev/packaging release $(VERSION) $(RELEASE)
+	GO=$(GO) $(GO) run -buildvcs=false ./tools/packaging release $(VERSION) $(RELEASE)
 	packaging/release/images $(RELEASE)
 	GO=$(GO) packaging/release/evidence $(RELEASE)
 	@cat bin/advisories
@@ -76,7 +76,7 @@ repository: ## Release: add the packages of release/ to a signed apt and yum rep
 test-release: deps-test release ## Release: the release on glibc 2.28, musl and arm64; its RPMs, images, signatures and repositories; a second build is identical
 	@.ci/install musl qemu-user-static mmdebstrap debian-archive-keyring rpm skopeo
 	@.ci/conda $(SYSTEMS) sysroot_linux-64=2.28 sysroot_linux-aarch64=2.28 nss=3.118
-	KEYFERRY_RELEASE=$(abspath $(RELEASE)) KEYFERRY_SYSTEMS=$(abspath $(SYSTEMS)) $(GO) test -run '^TestRelease' -count=1 -v -timeout 2h ./internal/dev/packaging
+	KEYFERRY_RELEASE=$(abspath $(RELEASE)) KEYFERRY_SYSTEMS=$(abspath $(SYSTEMS)) $(GO) test -run '^TestRelease' -count=1 -v -timeout 2h ./tools/packaging
 
 check-release: ## Release: all long tests with the Go of a release, and a table of their results; RUNS chooses some; EFFORT=quick shortens the random ones
 	+@.ci/check-release $(RUNS)
@@ -116,7 +116,7 @@ record-times: test-tools ## Generated-files: write the processor times of the la
 test-short $(REST): test-tools
 test-tools: bin/gotestsum
 	@mkdir -p $(RESULTS)
-	@$(GO) build -buildvcs=false -o bin/testrun ./internal/dev/testrun
+	@$(GO) build -buildvcs=false -o bin/testrun ./tools/testrun
 bin/gotestsum:
 	GOBIN="$(CURDIR)/bin" .ci/retry $(GO) install gotest.tools/gotestsum@v1.13.0
 
@@ -128,7 +128,7 @@ SHM := $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 4e9 
 race stress test-short $(filter-out test-deb,$(REST)): export TMPDIR := $(or $(TMPDIR),$(SHM),/tmp)
 
 test-short:
-	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./internal/cluster/fsm ./cluster ./node ./cmd/keyferry ./webconf ./...
+	$(GO_TEST) -short -p $$(($(CORES) + 1)) ./hsm ./cluster/fsm ./cluster ./node ./cmd/keyferry ./webconf ./...
 
 # The packages below cmd/keyferry are compiled for these tests anyway. `make race` runs theirs with the race detector.
 test-daemons:
@@ -141,34 +141,34 @@ test-nodes:
 	$(GO_TEST) ./node
 
 test-explore: build
-	KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO_TEST) ./internal/dev/explore
+	KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO_TEST) ./tools/explore
 
 test-deb:
-	$(GO_TEST) ./internal/dev/packaging
+	$(GO_TEST) ./tools/packaging
 
 test-package: deps-test ## Release: more on the Debian package: a second build is identical, all of lintian, dpkg (as root, or with sudo), the demo from it and from go install
-	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
+	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./tools/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/keys/reconcile/model syncpkg pubkey node/drills node/keyforms node/libraries node/recovery \
-	$(addprefix internal/,access access/explain api/openapi backups/catalog console/guides console/listing \
-		daemon/config daemon/configure daemon/preflight daemon/systemd dev/browsertest dev/commanddocs dev/doclinks dev/site dev/style dev/wording \
-		keys/certs keys/keyfile keys/p11uri keys/reconcile status/words sys/acl sys/retry sys/text web/httperr web/proxies)
+SEQUENTIAL := cluster/reconcile/model syncpkg pki/pubkey node/backups/drills node/keys/keyforms node/hsms/libraries node/recovery \
+	cluster/access node/coverage/explain api/openapi node/coverage/catalog webconf/guides \
+	daemon/config daemon/configure daemon/preflight daemon/systemd tools/browsertest tools/commanddocs tools/doclinks tools/site tools/style tools/wording \
+	pki/certs pki/keyfile pki/p11uri cluster/reconcile node/status/words internal/acl internal/retry internal/text api/httperr api/proxies
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
 # Nor does the state machine, whose tests are long enough for a suite of their own.
 test-state:
-	$(GO_TEST) ./internal/cluster/fsm
+	$(GO_TEST) ./cluster/fsm
 
 # The state machine's tests are only compiled here: make race needs them without the files of the search.
 test-raft:
-	$(GO) test $(RACE) -vet=off -c -o /dev/null ./internal/cluster/fsm
+	$(GO) test $(RACE) -vet=off -c -o /dev/null ./cluster/fsm
 	$(GO_TEST) $(RACE) ./cluster
 
 # The longest comes first.
 test-packages:
-	$(GO_TEST) $(RACE) ./hsm $$($(GO) list ./... | grep -v -e /cmd/keyferry/ -e /webconf/internal/ $(foreach p,hsm cluster internal/cluster/fsm cmd/keyferry webconf node internal/dev/packaging internal/dev/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) ./hsm $$($(GO) list ./... | grep -v -e /cmd/keyferry/ -e /webconf/internal/ $(foreach p,hsm cluster cluster/fsm cmd/keyferry webconf node tools/packaging tools/explore $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -184,7 +184,7 @@ test-password-managers: deps-test ## Other-programs: Firefox and Chromium with a
 	@.ci/install firefox-esr chromium
 	KEYFERRY_PASSWORD_MANAGERS=1 $(GO) test -run '^TestPasswordManagers$$' -count=1 -v -timeout 20m ./webconf
 
-examples: deps-test ## Generated-files: take the missing responses in internal/api/openapi/examples.json from real nodes; delete one there to renew it
+examples: deps-test ## Generated-files: take the missing responses in api/openapi/examples.json from real nodes; delete one there to renew it
 	KEYFERRY_EXAMPLES=1 $(GO) test -run '^TestRecordedAnswers$$' -count=1 ./cmd/keyferry
 	$(MAKE) docs
 
@@ -226,7 +226,7 @@ test-devices: deps-devices ## Checks: the tests that need newer modules (NSS, op
 		$$(git grep -lE '^func Test\w*($(DEVICE_TESTS))' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
 test-deviations: deps-test ## Long-runs: the self-test, the main job and a kill on COMBINATIONS (500) of deviations of devices, from SEED; SWITCHES replays one
-	KEYFERRY_SOAK=$(or $(COMBINATIONS),500) KEYFERRY_SEED=$(SEED) KEYFERRY_SWITCHES='$(SWITCHES)' $(GO) test -run '^TestCombinations$$' -count=1 -v -timeout 50h ./internal/dev/deviations
+	KEYFERRY_SOAK=$(or $(COMBINATIONS),500) KEYFERRY_SEED=$(SEED) KEYFERRY_SWITCHES='$(SWITCHES)' $(GO) test -run '^TestCombinations$$' -count=1 -v -timeout 50h ./tools/deviations
 
 PACKAGES ?= ./cmd/keyferry ./node ./webconf $$($(GO) list ./... | grep -v /bench$$)
 race: deps-test ## Checks: all tests but the explorer, or those of PACKAGES, with the race detector
@@ -236,19 +236,19 @@ stress: deps-test build ## Checks: all tests, or those of PACKAGES, with too man
 	KEYFERRY_PLACES=1000 KEYFERRY_PROGRAM='$(abspath $(BIN))' $(GO) test -vet=off -count=1 -p 2 -parallel $$((2 * $(CORES))) -timeout 3h $(PACKAGES)
 
 explore: deps-demo $(if $(PROGRAM),,build) ## Long-runs: random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; PROGRAM is another keyferry; HISTORY replays a file or a directory; KEEP=1 keeps logs
-	cd internal/dev/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
+	cd tools/explore && KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) \
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test -run '^TestExplore$$' -count=1 -v -timeout 0
 
 guides: deps-demo $(if $(PROGRAM),,build) ## Checks: follow the guides on real daemons, and compare the output that they show; UPDATE=1 writes it; GUIDE names some; PROGRAM is another keyferry
 	@.ci/install iproute2 jq curl default-jdk-headless nginx-light libengine-pkcs11-openssl osslsigncode rsyslog rsyslog-gnutls libnss3-tools pcscd vsmartcard-vpcd
 	KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_GUIDES='$(GUIDE)' \
-		$(GO) test -vet=off -run '^TestGuides$$' -count=1 -v -parallel $(PARALLEL) -timeout 1h ./internal/dev/guiderun $(if $(UPDATE),-update)
+		$(GO) test -vet=off -run '^TestGuides$$' -count=1 -v -parallel $(PARALLEL) -timeout 1h ./tools/guiderun $(if $(UPDATE),-update)
 
 search: ## Long-runs: search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test-all; in 20 minutes
-	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./internal/cluster/fsm
+	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./cluster/fsm
 
 search-fixes: ## Long-runs: switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
-	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./internal/cluster/fsm
+	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./cluster/fsm
 
 soak: search search-fixes soak-faults ## Long-runs: search, search-fixes and soak-faults
 
@@ -258,13 +258,13 @@ soak-faults: deps-test ## Long-runs: faults at random: histories of many clients
 	$(SOAK_ROUNDS) $(GO) test -run '^TestHistories$$' -count=1 -timeout 50h ./cluster
 	$(SOAK_ROUNDS) $(GO) test -run '^TestOnlyWhatIsNamed$$' -count=1 -timeout 50h ./hsm
 	$(SOAK_ROUNDS) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -count=1 -timeout 50h ./node
-	$(SOAK_ROUNDS) $(GO) test -run '^TestHierarchies$$' -count=1 -timeout 50h ./node/issuing
-	KEYFERRY_DEPTH=$$(($(PERCENT) < 100 ? 4 : 5)) KEYFERRY_HISTORIES=$$((1000 * $(PERCENT))) KEYFERRY_SEED=$(SEED) $(GO) test -count=1 -v -timeout 50h ./internal/keys/reconcile/model ./internal/backups/catalog
-	KEYFERRY_HISTORIES=$$((30 * $(PERCENT))) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -count=1 -v -timeout 50h ./internal/status/situation
-	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -count=1 -timeout 50h ./internal/status/notify
+	$(SOAK_ROUNDS) $(GO) test -run '^TestHierarchies$$' -count=1 -timeout 50h ./node/keys/issuing
+	KEYFERRY_DEPTH=$$(($(PERCENT) < 100 ? 4 : 5)) KEYFERRY_HISTORIES=$$((1000 * $(PERCENT))) KEYFERRY_SEED=$(SEED) $(GO) test -count=1 -v -timeout 50h ./cluster/reconcile/model ./node/coverage/catalog
+	KEYFERRY_HISTORIES=$$((30 * $(PERCENT))) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -count=1 -v -timeout 50h ./node/status/situation
+	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -count=1 -timeout 50h ./node/notify
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestAuditLogOutlivesTheState$$' -count=1 ./node
 	KEYFERRY_SOAK=1 KEYFERRY_TIME=$(or $(TIME),24h) $(GO) test -run '^TestReplicasOutliveNodes$$' -count=1 -timeout 1h ./cmd/keyferry
-	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./internal/cards/cardworker
+	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./node/slots/cardworker
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -count=1 -v -timeout 50h ./cmd/keyferry
 	$(SOAK_ROUNDS) $(GO) test -run '^TestSoak$$' -count=1 -v -timeout 50h ./cmd/keyferry
 
@@ -313,8 +313,8 @@ fuzz: ## Long-runs: run every fuzz target for FUZZTIME each (default 30s)
 load: deps-demo ## Benchmarks: crowds and attackers at one node for LOADTIME (default 30s), and what a person notices of them
 	$(GO) test -run '^$$' -bench '^BenchmarkLoad$$' -benchtime 1x -timeout 2h ./cmd/keyferry -load $(or $(LOADTIME),30s)
 
-bench-cluster: deps-demo ## Benchmarks: three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
-	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
+bench-cluster: deps-demo ## Benchmarks: three daemons beside the bare Raft library, lost leaders, starts, pages: to tools/bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
+	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./tools/bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
 
 # Debian's etcd is years old, and "go install" refuses its module because of replace directives.
 ETCD ?= bin/etcd
@@ -322,56 +322,56 @@ bin/etcd:
 	rm -rf bin/etcd-build && mkdir -p bin/etcd-build
 	cd bin/etcd-build && $(GO) mod init etcd && $(GO) get go.etcd.io/etcd/server/v3@v3.7.4 && $(GO) build -o ../etcd go.etcd.io/etcd/server/v3
 	rm -rf bin/etcd-build
-bench-etcd: deps-demo $(ETCD) ## Benchmarks: commits and a killed leader beside etcd, which it builds unless ETCD names one: to bench/RESULTS.md, in 2 minutes
-	$(GO) test -run '^$$' -bench 'Etcd$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md -etcd $(abspath $(ETCD))
+bench-etcd: deps-demo $(ETCD) ## Benchmarks: commits and a killed leader beside etcd, which it builds unless ETCD names one: to tools/bench/RESULTS.md, in 2 minutes
+	$(GO) test -run '^$$' -bench 'Etcd$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md -etcd $(abspath $(ETCD))
 
-bench-console: deps-demo ## Benchmarks: idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 4 minutes
-	$(GO) test -run '^$$' -bench 'Console$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+bench-console: deps-demo ## Benchmarks: idle memory, and pages with 5,000 keys on five nodes: to tools/bench/RESULTS.md, in 4 minutes
+	$(GO) test -run '^$$' -bench 'Console$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
-bench-sizes: deps-demo ## Benchmarks: detection and import with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 5 minutes
-	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
+bench-sizes: deps-demo ## Benchmarks: detection and import with 100 to 15,000 objects on a token: to tools/bench/RESULTS.md, in 5 minutes
+	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./tools/bench -results RESULTS.md
 
-bench-backup: deps-demo ## Benchmarks: backups and a drill with 5,000 keys: to bench/RESULTS.md, in 2 minutes
-	$(GO) test -run '^$$' -bench 'Backup$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+bench-backup: deps-demo ## Benchmarks: backups and a drill with 5,000 keys: to tools/bench/RESULTS.md, in 2 minutes
+	$(GO) test -run '^$$' -bench 'Backup$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
-bench-domain: deps-demo ## Benchmarks: from a new key to its first signature on another node, in a key domain beside an ordinary slot: to bench/RESULTS.md, in 1 minute
-	$(GO) test -run '^$$' -bench 'Domain$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+bench-domain: deps-demo ## Benchmarks: from a new key to its first signature on another node, in a key domain beside an ordinary slot: to tools/bench/RESULTS.md, in 1 minute
+	$(GO) test -run '^$$' -bench 'Domain$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
-bench-beside: deps-demo ## Benchmarks: commits, new keys and export on real daemons of this program and of commit OLD, in turns: to bench/RESULTS.md, in 3 minutes
+bench-beside: deps-demo ## Benchmarks: commits, new keys and export on real daemons of this program and of commit OLD, in turns: to tools/bench/RESULTS.md, in 3 minutes
 	$(BUILD_OLD)
-	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Beside$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
-bench-network: deps-demo bench-distant ## Benchmarks: bench-distant, and nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD: to bench/RESULTS.md, in 30 minutes
+bench-network: deps-demo bench-distant ## Benchmarks: bench-distant, and nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD: to tools/bench/RESULTS.md, in 30 minutes
 	$(BUILD_OLD)
-	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Network$$' -benchtime 1x -timeout 1h ./bench -results RESULTS.md
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Network$$' -benchtime 1x -timeout 1h ./tools/bench -results RESULTS.md
 
 DISTANT_OLD ?= 6278cd63
-bench-distant: deps-demo ## Benchmarks: new keys on simulated network HSMs that are 25 ms away, beside commit DISTANT_OLD: to bench/RESULTS.md, in 4 minutes
+bench-distant: deps-demo ## Benchmarks: new keys on simulated network HSMs that are 25 ms away, beside commit DISTANT_OLD: to tools/bench/RESULTS.md, in 4 minutes
 	GO=$(GO) .ci/build-commit '$(DISTANT_OLD)' '$(CURDIR)/bin/old/$(DISTANT_OLD)'
-	KEYFERRY_OLD='$(CURDIR)/bin/old/$(DISTANT_OLD)/keyferry' $(GO) test -run '^$$' -bench 'NetworkDistant$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+	KEYFERRY_OLD='$(CURDIR)/bin/old/$(DISTANT_OLD)/keyferry' $(GO) test -run '^$$' -bench 'NetworkDistant$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
-bench-setup: deps-demo ## Benchmarks: a new slot, its self-test and the probe at 25 and 100 ms a call, beside commit OLD: to bench/RESULTS.md, in 50 minutes; ROWS=25ms selects some
+bench-setup: deps-demo ## Benchmarks: a new slot, its self-test and the probe at 25 and 100 ms a call, beside commit OLD: to tools/bench/RESULTS.md, in 50 minutes; ROWS=25ms selects some
 	$(BUILD_OLD)
-	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Setup$$/$(ROWS)' -benchtime 1x -timeout 2h ./bench -results RESULTS.md
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(GO) test -run '^$$' -bench 'Setup$$/$(ROWS)' -benchtime 1x -timeout 2h ./tools/bench -results RESULTS.md
 
-bench-idle: deps-demo ## Benchmarks: the calls of an idle node to a simulated network HSM with a full slot, for TIME (40m): to bench/RESULTS.md
-	$(GO) test -run '^$$' -bench 'NetworkIdle$$' -benchtime 1x -timeout 0 ./bench -results RESULTS.md -idle $(or $(TIME),40m)
+bench-idle: deps-demo ## Benchmarks: the calls of an idle node to a simulated network HSM with a full slot, for TIME (40m): to tools/bench/RESULTS.md
+	$(GO) test -run '^$$' -bench 'NetworkIdle$$' -benchtime 1x -timeout 0 ./tools/bench -results RESULTS.md -idle $(or $(TIME),40m)
 
-bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to bench/RESULTS.md, in 4 minutes
+bench-client: deps-demo ## Benchmarks: a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs: to tools/bench/RESULTS.md, in 4 minutes
 	@.ci/install p11-kit p11-kit-modules stunnel4
-	$(GO) test -run '^$$' -bench 'Client$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+	$(GO) test -run '^$$' -bench 'Client$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
 bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## Benchmarks: each bench-* target but bench-etcd, bench-beside, bench-network, bench-distant, bench-setup and bench-idle, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
-	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
+	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./tools/bench
 
 sim: ## Long-runs: 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
-	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keysync
+	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keys/keysync
 
 size: ## Benchmarks: what the replicated state of the planned size takes, and what is computed from it
-	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./internal/cluster/fsm ./node/keysync
+	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster/fsm ./node/keys/keysync
 
-bench-planned: deps-demo ## Benchmarks: pages for a model of the planned size: to bench/RESULTS.md, in 2 minutes, with 8 GB of memory
-	$(GO) test -run '^$$' -bench 'Model$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+bench-planned: deps-demo ## Benchmarks: pages for a model of the planned size: to tools/bench/RESULTS.md, in 2 minutes, with 8 GB of memory
+	$(GO) test -run '^$$' -bench 'Model$$' -benchtime 1x -timeout 20m ./tools/bench -results RESULTS.md
 
 screenshots: deps-test ## Generated-files: the pictures of README.md and the guides to docs/images, from the demo, which must be healthy
 	KEYFERRY_PICTURES=$(CURDIR)/docs/images $(GO) test -run '^TestPictures$$' -count=1 ./cmd/keyferry
@@ -381,16 +381,16 @@ all-screenshots: deps-test ## Generated-files: a picture of each page to screens
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 
 site: ## Generated-files: build the manual as static pages with search in site/
-	rm -rf site && $(GO) run ./internal/dev/site site
+	rm -rf site && $(GO) run ./tools/site site
 
 docs: deps-test ## Start: write the OpenAPI document and the generated pages of the manual
-	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
-	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
-	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update
-	$(GO) test ./internal/status/situation ./internal/status/metrics -run '^Test(Alert|Metric)Reference$$' -count=1 -update
+	$(GO) test ./api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
+	$(GO) test ./api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
+	$(GO) test ./daemon/config -run '^TestSettingsReference$$' -count=1 -update
+	$(GO) test ./node/status/situation ./node/status/metrics -run '^Test(Alert|Metric)Reference$$' -count=1 -update
 	$(GO) test ./cmd/keyferry -run '^TestCommandReference$$' -count=1 -update
 	$(GO) test ./cmd/keyferry-client -run '^TestCommandReference$$' -count=1 -update
-	$(GO) test ./internal/cluster/fsm -run '^TestGuideHasAllCredentials$$' -count=1 -update
+	$(GO) test ./cluster/fsm -run '^TestGuideHasAllCredentials$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update
 
@@ -415,8 +415,8 @@ downloads: bin/gotestsum $(STATICCHECK)
 
 vet: deps-build
 	nice -n 10 $(GO) vet ./...
-	$(GO) run -buildvcs=false ./internal/dev/style
-	$(GO) run -buildvcs=false ./internal/dev/keylists
+	$(GO) run -buildvcs=false ./tools/style
+	$(GO) run -buildvcs=false ./tools/keylists
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
 deps-build:

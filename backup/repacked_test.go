@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // shell runs a script in a folder with the test vector as backup.tar and, unpacked, in x. It returns the file that the script has

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/samples"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 // putApp is a small command whose effect is easy to look for.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // Compare implements Comparer. Unlike a Link, the world does not call it before Raft connects, so only the gatekeeper protects its nodes.

@@ -4,6 +4,5 @@
 // wherever that is) and keeps the Raft membership in step with the nodes that the state names. A Link is the mutual TLS
 // connection between nodes, and the channel by which a new node joins.
 //
-// The state and its commands live in package [fsm], in internal/cluster/fsm. This package has an alias for each of their
-// released names, for programs in other modules. DESIGN.md gives the reasons for the design.
+// The state and its commands live in package [fsm]. DESIGN.md gives the reasons for the design.
 package cluster

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/samples"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 // Raft does not look into commands, so these fixtures set little more than the required fields.

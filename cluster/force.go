@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // Reach is how far the log of a node goes. Of two nodes without a leader, the one with the higher term knows more, and

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestForce: a node whose majority is gone goes on alone, with all that its log has, and the cluster grows again.

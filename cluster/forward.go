@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // ForwardPath is where a node takes the requests that others forward to it. SilencePath is where it says whether it

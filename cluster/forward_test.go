@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A follower tells apart what surely was not done, what may be done, and what was answered.

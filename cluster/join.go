@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // A node that joins has no identity that the cluster knows, and does not know the cluster's. It checks one

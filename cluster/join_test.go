@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/samples"
+	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 func TestFingerprint(t *testing.T) {

@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/keyferry/keyferry/internal/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/fsm"
 
 // The limits of replication. Those of the state are in package fsm.
 const (

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Link is the connection between the nodes of a cluster, over which they also forward commands to the leader.

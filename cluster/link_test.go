@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // linked makes a link for node, which presents leaf.

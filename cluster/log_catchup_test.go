@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 func catchUp(t *testing.T, m *member) (ok bool, took time.Duration) {

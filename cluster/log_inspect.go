@@ -16,8 +16,8 @@ import (
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/sys/boltfile"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/boltfile"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // A BadFile is a file that is damaged or missing.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/samples"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 // A leader that was taken over can write that another node sent a command. That node notices.

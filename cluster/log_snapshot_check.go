@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/keyferry/keyferry/internal/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/fsm"
 
 // A node that was offline gets a snapshot from the leader, without the commands that led to it. A compromised leader could
 // use that to change who has authority on every node. So each node checks that the snapshot's audit log explains such changes.

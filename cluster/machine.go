@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // machine is a Cluster as Raft sees it. Raft calls ApplyBatch, Snapshot and Restore from one goroutine.

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"io"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // read decodes a log entry, and restore a snapshot. A node that takes part as an older program reads no more than that did.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // eachRelease runs a test on the files that the released program of each protocol wrote. See the README.md in their directory.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A leader that freezes is replaced in half a second. What was on its way to it is done in that time, too, and it leads no

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/samples"
 )
 
 // station is a node as a daemon would run it: a Cluster over a Link over TCP, in real time.

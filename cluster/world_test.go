@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // world is a group of nodes in one process, in a synctest bubble: time passes only when everybody waits.

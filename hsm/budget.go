@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/internal/poll"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // An idleNode uses a budget as a node does, and counts its calls. TestCallsOfPolls shows that they do not grow with the token.

@@ -24,7 +24,7 @@ func withoutSessions(got hsmtest.Traffic) map[string]int {
 	return by
 }
 
-// The table in bench/PROFILES.md explains these calls.
+// The table in tools/bench/PROFILES.md explains these calls.
 func TestCallsForOneCopy(t *testing.T) {
 	t.Parallel()
 	source := newRemote(t, 0)

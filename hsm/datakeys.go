@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // The mechanisms by which programs protect their data keys.

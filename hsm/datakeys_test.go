@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // TestDataKeysAcrossModules has NSS use what SoftHSM has wrapped, although they give RFC 5649 different numbers.

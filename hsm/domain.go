@@ -8,7 +8,7 @@ import (
 )
 
 // The tokens of a key domain share a trusted AES key, the domain key. Their private keys can be wrapped by it alone. A domain is
-// named by the check value of that key. internal/keys/domains/DESIGN.md has the design.
+// named by the check value of that key. node/domains/DESIGN.md has the design.
 
 // DomainKey is the label of domain keys. Their CKA_ID is this, a slash, and the check value.
 const DomainKey = "keyferry:domain"

@@ -3,7 +3,7 @@ package hsm
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // A foreignType is a type of private keys that this program can list, and neither identify nor copy.

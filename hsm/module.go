@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/internal/poll"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 // Config says which module to run, and how.

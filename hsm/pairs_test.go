@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 var update = flag.Bool("update", false, "write the table of TestPairs into the guide")

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/proc"
-	"github.com/keyferry/keyferry/internal/sys/rawsock"
+	"github.com/keyferry/keyferry/internal/proc"
+	"github.com/keyferry/keyferry/internal/rawsock"
 	"golang.org/x/sys/unix"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
 
-// TestCheckWorker changes a file after it was opened. TestWorkerProgram in internal/dev/packaging runs the real programs.
+// TestCheckWorker changes a file after it was opened. TestWorkerProgram in tools/packaging runs the real programs.
 func TestCheckWorker(t *testing.T) {
 	type change struct {
 		do   func(path string) error

@@ -3,7 +3,7 @@ package hsm
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // VerifyProof checks the proof of a private key: a signature over challenge that public (SPKI, DER)

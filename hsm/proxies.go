@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/sys/ckr"
+	"github.com/keyferry/keyferry/internal/ckr"
 )
 
 // A module can show tokens of other makers, as OpenSC and p11-kit do. Each such token has a profile of its own.

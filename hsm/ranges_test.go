@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/keys/seatcheck"
+	"github.com/keyferry/keyferry/node/slots/seatcheck"
 )
 
 // A stand-in in front of SoftHSM says odd things about its token.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 // A shut token is one that should be open and is not: its device was taken away, or did not answer. It is opened again

@@ -15,9 +15,9 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
-	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/keyferry/keyferry/internal/schsm"
+	"github.com/keyferry/keyferry/tools/hsmcard"
+	"github.com/keyferry/keyferry/tools/pivcard"
 )
 
 // A cardToken is an open SmartCard-HSM, with the test key of its DKEK.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/progress"
+	"github.com/keyferry/keyferry/internal/progress"
 )
 
 // yieldInterval is how often a running self-test checks whether a restart of the module waits for it, and reports its progress.

@@ -12,8 +12,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/sys/progress"
+	"github.com/keyferry/keyferry/internal/progress"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // tooFewForLanes is a limit on sessions under which a self-test does one step at a time.

@@ -14,7 +14,7 @@ import (
 	"io"
 	"math/big"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // Signer returns key as a crypto.Signer. Signing takes no context in Go's interfaces; each call is

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/ckr"
+	"github.com/keyferry/keyferry/internal/ckr"
 )
 
 // Info asks the module who it is and which tokens it shows.

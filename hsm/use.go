@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // Mechanisms that take their parameters from a Method, and those for decryption.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 var softRSA = sync.OnceValue(func() *rsa.PrivateKey {

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/yubihsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
 )
 
 // A preparedYubiHSM has old firmware, a limited login and the owner's wrap key.

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/yubihsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
 )
 
 func newWholeReceiver(t *testing.T, tok *hsm.Token) receiver {

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/yubihsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
 )
 
 // A yubiImport is a key with a certificate on its way from SoftHSM to a YubiHSM.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // In this package, poc is the certificate of the cluster's owner, and pic is the identity certificate that the owner has signed for a node or

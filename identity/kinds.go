@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // The first bytes of the content of some DER structures.

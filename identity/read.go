@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // PEM labels of the objects that can be requested (RFC 7468).

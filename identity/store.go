@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // maxFile bounds a file with certificates or a request: a chain of two has 3 KiB.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // Authorities reads the certificates by which another program's server is verified.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
 )
 

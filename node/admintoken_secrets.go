@@ -4,7 +4,7 @@ import (
 	"crypto/x509"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/backups"
 )
 

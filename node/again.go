@@ -7,11 +7,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/spares"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/memberfile"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/spares"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 // Leave lets a node that was removed or left behind begin anew, as one that was never in a cluster, when its daemon starts

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/backups/checklist"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 

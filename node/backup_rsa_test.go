@@ -10,16 +10,16 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/escrow"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/node/slots"
 )
 

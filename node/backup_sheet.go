@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/backups/sheet"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/recovery/sheet"
 )
 
 // RecoverySheet returns the recovery sheet, without the slots that an actor does not see. c is the coverage of that actor's view.

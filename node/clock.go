@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/settings"
 )
 
 // Certificates and packages are judged by clocks. Nodes compare theirs whenever they ask each other how they

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/custody"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 const custodianPassphrase = "a passphrase of "

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keys/domains"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/domains"
 )
 
 // serveDomain answers a node that asks for the key of a new domain.

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/cluster/keyless"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/nodekey"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/keyless"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
 // An owner key need not be in the cluster. Then a new node asks for its certificate by a file, and founds or joins

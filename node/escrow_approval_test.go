@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/escrow"
 )
 
 // Anyone who has the code of the token with a master escrow key can open the keys in escrow.

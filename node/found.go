@@ -5,9 +5,9 @@ import (
 	"crypto/x509"
 	"fmt"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Founded is what the person on the command line needs after a cluster was founded.

@@ -3,9 +3,9 @@ package node
 import (
 	"errors"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/hsmevents"
+	"github.com/keyferry/keyferry/node/audit/hsmevents"
 	"github.com/keyferry/keyferry/node/slots"
 )
 

@@ -16,14 +16,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/cluster/lineage"
-	"github.com/keyferry/keyferry/internal/status/datadir"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/datadir"
+	"github.com/keyferry/keyferry/node/members/lineage"
 )
 
 // An identityRecord is what a node stores of who it is. It grows step by step while a node founds or

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A key that the owner key certifies can act as a node everywhere. So the node with the owner key requires the one-time code,

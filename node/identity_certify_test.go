@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 func requestFor(t testing.TB, name string, key *ecdsa.PrivateKey) []byte {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Identity certificates are valid only for the hosts of their node, so that no node can pose as another web site to browsers that

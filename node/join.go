@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Limits of what nodes say to each other outside of Raft.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 const invitationPrefix = "kfn_"

@@ -10,13 +10,13 @@ import (
 
 	"github.com/miekg/pkcs11"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/inventory"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/keys/inventory"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // A token that is restored from an old copy takes the current names of its keys. A program that changes a name back is still followed.

@@ -5,9 +5,9 @@ import (
 	"crypto/x509"
 	"fmt"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/cluster/lineage"
+	"github.com/keyferry/keyferry/node/members/lineage"
 )
 
 // A node that was away may have missed that another got a new identity key, and learns of it only from a node that it admits. So while it

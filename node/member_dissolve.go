@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/cluster/keyless"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/keyless"
 )
 
 // The only node of a cluster without keys can leave it, which ends the cluster. The node stores that decision, and its next start sets

@@ -3,8 +3,8 @@ package node
 import (
 	"crypto/x509"
 
-	"github.com/keyferry/keyferry/internal/peer/memberfile"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 // checkName refuses a data directory whose identity certificate names another node than the configuration does. A record that cannot

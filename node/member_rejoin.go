@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 // A member that has lost its Raft data replays the cluster's history from the start. The intermediate states are long outdated: they have

@@ -1,6 +1,6 @@
 package node
 
-import "github.com/keyferry/keyferry/internal/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/fsm"
 
 // For returns a copy of the member for answering an actor: its State lacks the isolated slots that the actor may not see. The copy shares its
 // components, such as Slots and Keys, with m. They know all slots, so access.Filter must remove the hidden ones from their results.

@@ -1,6 +1,6 @@
 package node
 
-import "github.com/keyferry/keyferry/internal/cards/cardworker"
+import "github.com/keyferry/keyferry/node/slots/cardworker"
 
 // cardConfig completes the configuration of the card readers.
 func (m *Member) cardConfig(cfg Config) cardworker.Config {

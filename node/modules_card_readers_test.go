@@ -3,9 +3,9 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cards/cardworker"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	_ "github.com/keyferry/keyferry/internal/dev/pivcard" // this binary is the card worker
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/slots/cardworker"
+	_ "github.com/keyferry/keyferry/tools/pivcard" // this binary is the card worker
 )
 
 // TestOwnTokensAreNoCards reloads a configuration whose library for cards shows the node's own tokens.

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/status/hsmevents"
+	"github.com/keyferry/keyferry/node/audit/hsmevents"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 // ownHSMs returns this node's report on its HSMs.

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // TestDailyTestStoresNothing: some HSMs keep each destroyed key, so only a changed policy or the monthly self-test stores test keys.

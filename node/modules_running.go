@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/libraries"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/libraries"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 )
 
 // newRegistry returns the registry of the modules that administrators have added.

@@ -15,11 +15,11 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/tools/hsmcard"
+	"github.com/keyferry/keyferry/tools/pivcard"
 )
 
 var update = flag.Bool("update", false, "write the table of TestWhichHSMs into the guide")

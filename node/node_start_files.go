@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/status/datadir"
+	"github.com/keyferry/keyferry/node/members/datadir"
 )
 
 // inUseWait is how long a start waits for the daemon before it to end.

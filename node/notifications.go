@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/notify"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/notify"
 )
 
 const (

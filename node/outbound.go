@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/node/outbound"
 )
 
 // outboundDeps connects package outbound to the node. Fixed lists the destinations and recipients that are in the configuration file.

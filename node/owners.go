@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // A cluster has one owner, and two while it is replaced. What either has certified is believed then.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 	"golang.org/x/sys/unix"
 )

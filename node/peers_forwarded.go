@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/node/members/forward"
 )
 
 // ServeForwarded sets the handler for requests of users who are logged in on other nodes.

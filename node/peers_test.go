@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // TestAnswerOfStartingNode reads what a node says that is just starting. People are told that, and not what a reader of JSON

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/peer/twins"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/node/members/twins"
 )
 
 // Twins returns the nodes of another cluster with the same ID that have answered this node lately.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	foreign "github.com/keyferry/keyferry/internal/backups/strangers"
-	"github.com/keyferry/keyferry/internal/peer/twins"
+	foreign "github.com/keyferry/keyferry/node/backups/strangers"
+	"github.com/keyferry/keyferry/node/members/twins"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 

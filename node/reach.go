@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A node that the leader does not reach learns nothing and can change nothing, also where all others reach it: Raft sees

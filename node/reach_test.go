@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // TestReachesMore: the lead goes to who reaches more voters, and only after a while.

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/recovery"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // TestRecovery: of three nodes two are gone for good. The third is forced to rule, with its slots and keys, and gets another owner. The old majority,

@@ -3,7 +3,7 @@ package node
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // refusedEntries are what the trail says of refused packages: who, which, why.

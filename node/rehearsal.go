@@ -13,13 +13,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // This file keeps a node of a rehearsal away from the real cluster, and lets further nodes join a rehearsal. See package rehearse.

@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/notify"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // A rehearsal runs beside the real cluster, with the same destination, syslog server and recipient in its configuration.

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // When the histories of two groups of nodes have diverged, one group must give up its own. Each of its nodes saves its audit log, stops Raft,

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/domains"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 // shareWithTwo gives the token of a node a new code of anna and bert, and waits until the node has stored their shares.

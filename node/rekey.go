@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/retry"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A node gets another identity key while the cluster runs. The order lets no connection fail, and an interruption

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // This file renews an identity certificate that is no longer valid, which is called a revival. Such a node cannot connect, and the

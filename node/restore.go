@@ -12,17 +12,17 @@ import (
 	"os"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/twins"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/members/twins"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/node/store"
-	"github.com/keyferry/keyferry/node/tokens"
 )
 
 // A cluster that has lost all nodes is restored from a backup, on one node that belongs to no cluster. Nothing changes until the

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/restore"
 )
 
 // cardAnswers answers a request as "keyferry card answer" does.

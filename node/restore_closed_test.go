@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/backups/checklist"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/custody"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/restore"
-	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 // TestRestoreKeepsGuards loses a node with a manual slot for CA keys, a slot of custodians, a signing client and a policy.

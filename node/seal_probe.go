@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/members/sealedprobe"
 )
 
 // startSealedProbe makes a sealed member answer probes at its peer address, so that its cluster is not restored from a backup. The

@@ -6,10 +6,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/guess"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/guess"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
 // Protect switches what protects this node's key: fsm.ByFile, ByPassphrase (which also gives it

@@ -3,10 +3,10 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // A node behind a proxy sends PKCS#11 clients to another address than browsers.

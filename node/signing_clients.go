@@ -1,10 +1,10 @@
 package node
 
 import (
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/objects"
-	"github.com/keyferry/keyferry/internal/p11client/onnodes"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/clients/objects"
+	"github.com/keyferry/keyferry/node/clients/onnodes"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // serveClients registers the handlers for PKCS#11 clients.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A majority is enough to close a client or to switch its record on, but a node that is cut off keeps serving it as before. This file asks

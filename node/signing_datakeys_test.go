@@ -7,17 +7,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/restore"
-	"github.com/keyferry/keyferry/node/signing"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
+	"github.com/keyferry/keyferry/pkcs11/p11clienttest"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 func answered[Q any](p pkcs11Program, op p11client.Op[Q, p11client.Data], q Q) []byte {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 func TestClientRemovesCertificates(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/access/review/local"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
 )
 
 const (

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/custody"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 // A crypto officer creates a token with a code of his own in a slot whose code others have. He gets none of its keys, neither

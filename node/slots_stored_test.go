@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // seatStored is a node's record of its token in a slot, as far as tests look at it.

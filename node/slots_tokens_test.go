@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/access/review"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )

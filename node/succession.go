@@ -5,11 +5,11 @@ import (
 	"context"
 	"crypto/x509"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A cluster gets another owner while it runs: because the key was lost with its HSM, because its certificate ends, or

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // TestTrail has two nodes sign, exports on one of them and verifies that, then exchanges a node's own

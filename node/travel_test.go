@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 

@@ -3,9 +3,9 @@ package node
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 )
 
 // Small facts about a node that consoles show and nothing else needs.

@@ -1,4 +1,4 @@
-# The deb and the RPM. internal/dev/packaging fills the directory "root", sets the variables and runs nfpm.
+# The deb and the RPM. tools/packaging fills the directory "root", sets the variables and runs nfpm.
 name: keyferry
 version: ${PKG_VERSION}
 version_schema: none

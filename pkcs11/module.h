@@ -12,7 +12,7 @@
 
 _Static_assert(sizeof(CK_ULONG) == sizeof(uint64_t), "handles are hashes, which need 64 bits");
 
-// These are also in internal/p11client/cryptoki/message.go.
+// These are also in pkcs11/cryptoki/message.go.
 enum { PROTOCOL = 1, MAX_MESSAGE = 64 << 20, MAX_ATTRIBUTES = 128 };
 enum { RECORD_LOGIN = 1, RECORD_OPERATION, FIRST_HANDLE };
 

@@ -9,7 +9,7 @@ import (
 )
 
 // AuditCheckpoint is a node's word on the audit trail as it has it: the entry Seq has the hash Hash, and with it every
-// entry before (internal/cluster/fsm/AUDIT.md). Signed by the identity key of that node.
+// entry before (cluster/fsm/AUDIT.md). Signed by the identity key of that node.
 type AuditCheckpoint struct {
 	Cluster string    `json:"cluster"`
 	Node    string    `json:"node"`

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // Content is the encrypted part of a package. Its version is the version of the file.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // usageFlags gives the flags that PKCS#11 defines for each class of objects.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // TestMLDSANeedsVersion3 also checks that the keys and proofs of each parameter set are within the limits.

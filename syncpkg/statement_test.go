@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 func TestReceiverKeys(t *testing.T) {

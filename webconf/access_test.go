@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/access"
-	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/approvals"
-	"github.com/keyferry/keyferry/node/escrow"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/explain"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 )
 

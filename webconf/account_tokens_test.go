@@ -15,14 +15,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // tokenRows are a token that works, one that has expired and lost its roles, and one that waits for approval.

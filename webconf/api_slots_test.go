@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/authn"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/slots"
 )
 

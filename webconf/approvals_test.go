@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/crypto/argon2"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/audit"
-	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/auditpages"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )

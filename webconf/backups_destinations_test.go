@@ -10,18 +10,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/outbound"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/outbound"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/backuppages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/outboundform"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func destinationPages(text string) []base.Page {

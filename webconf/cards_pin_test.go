@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cards/cardworker"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots/cardworker"
+	"github.com/keyferry/keyferry/tools/pivcard"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // rootNamedRoot creates a root CA with that name, and returns the fingerprint of its key and its certificate.

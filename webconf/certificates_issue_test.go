@@ -18,9 +18,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // withRoot returns a node with a root CA in the slot CA, and the root's fingerprint.

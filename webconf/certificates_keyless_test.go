@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/register"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/register"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/certpages"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/certpages"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A listener reads a stream of events, as a page does.

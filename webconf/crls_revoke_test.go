@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // newSubCA creates a key, certifies it in the form of its page, and returns its fingerprint.

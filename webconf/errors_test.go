@@ -3,7 +3,7 @@ package webconf
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 func TestAlone(t *testing.T) {

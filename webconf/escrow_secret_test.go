@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
 // TestSecretKeysInEscrow puts secret keys in escrow when they are created, when they are imported, and from their page.

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // TestFirstStart: the page for the first administrator is there until there is one.

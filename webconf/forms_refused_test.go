@@ -9,16 +9,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/node/libraries"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/hsms/libraries"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
-	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
-	"github.com/keyferry/keyferry/webconf/paths"
 	"golang.org/x/net/html"
 )
 

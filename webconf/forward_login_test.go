@@ -13,14 +13,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/peoplepages"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestForwardableRoutes: no route that must stay with the node of the login is forwardable.

@@ -1,8 +1,8 @@
 package webconf
 
 import (
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/forwardpages"
 	"github.com/keyferry/keyferry/webconf/internal/peoplepages"

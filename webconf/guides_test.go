@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/assets"
-	"github.com/keyferry/keyferry/internal/console/guides"
+	"github.com/keyferry/keyferry/webconf/guides"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
@@ -86,11 +86,11 @@ func TestLinksToGuides(t *testing.T) {
 
 	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
 	sources := map[fs.FS]string{
-		assets.Templates():                       "*.html",
-		os.DirFS("."):                            "*.go",
-		os.DirFS("internal"):                     "*/*.go",
-		os.DirFS("paths"):                        "*.go",
-		os.DirFS("../internal/status/situation"): "*.go",
+		assets.Templates():                   "*.html",
+		os.DirFS("."):                        "*.go",
+		os.DirFS("internal"):                 "*/*.go",
+		os.DirFS("../node/status/paths"):     "*.go",
+		os.DirFS("../node/status/situation"): "*.go",
 	}
 
 	for dir, pattern := range sources {

@@ -8,15 +8,15 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 	"github.com/keyferry/keyferry/webconf/internal/nodepages"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // keysPages are the page about replacing keys: nothing under way, mistakes, a change of the owner, and its end nowhere

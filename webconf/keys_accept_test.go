@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // TestAcceptKeys: keys that were created not extractable are a warning until somebody accepts them, by form, for several at once

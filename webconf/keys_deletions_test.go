@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // TestDeletionByPages has deletions followed in a slot. A key that a program then deletes is kept by the page and by the API, and

@@ -3,7 +3,7 @@ package webconf
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/keys/export"
+	"github.com/keyferry/keyferry/node/keys/export"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
 )

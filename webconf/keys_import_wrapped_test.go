@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
 func TestImportWrappedKey(t *testing.T) {

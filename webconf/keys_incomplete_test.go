@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/inventory"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/inventory"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // renameByPages renames a key that both nodes have, in manual mode, and does what the pages then advise.

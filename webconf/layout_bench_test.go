@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	model "github.com/keyferry/keyferry/internal/dev/statetest"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	model "github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -57,7 +57,7 @@ func (m *modelConsole) change(f func()) {
 }
 
 // BenchmarkPlannedPages draws pages for a model of 100 nodes with 20 slots of 5,000 keys, which takes 8 GB. It prints a table like
-// those of bench/RESULTS.md.
+// those of tools/bench/RESULTS.md.
 func BenchmarkPlannedPages(b *testing.B) {
 	const nodes, keys = 100, 5000
 	a := newCluster(b, 1)[0]

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

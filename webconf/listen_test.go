@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/api/authn"
 )
 
 // TestCrowd: whoever opens more connections than there may be loses their own, and nobody else's.

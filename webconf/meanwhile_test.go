@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 var hiddenField = regexp.MustCompile(`<input type="hidden" name="(version[^"]*)" value="(\d+)">`)

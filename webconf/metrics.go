@@ -3,7 +3,7 @@ package webconf
 import (
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/status/metrics"
+	"github.com/keyferry/keyferry/node/status/metrics"
 )
 
 // Metrics serves Prometheus what this node knows at that moment. The caller decides who may ask.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/libraries"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/libraries"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/hsmpages"
 )

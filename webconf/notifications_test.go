@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/backuppages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // TestAddedDestinationAndRecipient sets both once, for three nodes of which the last allows no address.

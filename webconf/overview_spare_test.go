@@ -3,7 +3,7 @@ package webconf
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/webconf/internal/overview"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 

@@ -24,7 +24,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/assets"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/browsertest"
+	"github.com/keyferry/keyferry/tools/browsertest"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

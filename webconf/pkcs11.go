@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/sys/rawsock"
+	"github.com/keyferry/keyferry/internal/rawsock"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // servePKCS11 lets the agents of PKCS#11 clients use the console's port. They name their protocol in the handshake, and always get

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // connectPrograms connects an application and a client to the slot "code", and finds both on the pages of the slot and its key.

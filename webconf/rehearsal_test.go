@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/webconf/internal/backuppages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )

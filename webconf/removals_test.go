@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // acceptLoss confirms a review together with the loss that it names.

@@ -1,10 +1,10 @@
 package webconf
 
 import (
-	"github.com/keyferry/keyferry/internal/backups/checklist"
-	"github.com/keyferry/keyferry/internal/backups/sheet"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
+	"github.com/keyferry/keyferry/node/recovery/sheet"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/backuppages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )

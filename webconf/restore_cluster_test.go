@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/clients/signing"
 )
 
 // TestRestoreUnderPolicies: the form names the four people who have to restore together. The slot comes back in its mode, and the

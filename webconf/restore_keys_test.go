@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // sendBackup sends the form that opens a backup, as a browser does.

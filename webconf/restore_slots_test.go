@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestSlotsAreRestoredSeparately: a closed slot and a pending approval hold up only their own keys, and a repeated form continues.

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 // Each exemption is a place where a person may confirm less than what happens.

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // stampOf returns the stamp of the form with an action.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/members/settings"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/nodepages"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"

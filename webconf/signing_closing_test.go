@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 // TestOpenAndCloseClient opens a client for a period under a policy, and closes it with one click.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // A walk is a visit that counts its clicks.

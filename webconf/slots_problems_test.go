@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )

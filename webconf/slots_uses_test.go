@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A security officer says what a slot is called and for, and who uses it. From then on the pages offer nothing else, also to crypto officers who

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/tools/pivcard"
 )
 
 // TestWhileTyping changes things between the listing of a card and its PIN, which OpenSC must not answer from its memory. It runs

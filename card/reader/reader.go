@@ -1,5 +1,5 @@
 // Package reader uses smart cards through PKCS#11: any card with an EC key that can agree on secrets. Nothing is written to a
-// card, except where a person wants a new key or another PIN. The daemon loads no library itself: see internal/cards/cardworker.
+// card, except where a person wants a new key or another PIN. The daemon loads no library itself: see node/slots/cardworker.
 package reader
 
 import (

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // fabric is a set of links on loopback.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
+	"github.com/keyferry/keyferry/pkcs11/agent"
+	"github.com/keyferry/keyferry/pkcs11/cryptoki"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/spf13/cobra"
 )
 

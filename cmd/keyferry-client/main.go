@@ -14,9 +14,9 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/internal/sys/flaghelp"
-	"github.com/keyferry/keyferry/internal/sys/proc"
+	"github.com/keyferry/keyferry/internal/flaghelp"
+	"github.com/keyferry/keyferry/internal/proc"
+	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/pkcs11/agent"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/spf13/cobra"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/commanddocs"
+	"github.com/keyferry/keyferry/tools/commanddocs"
 )
 
 var update = flag.Bool("update", false, "write the reference of commands")

@@ -13,7 +13,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/pkcs11/agent"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // offlineCredential writes a credential whose node is switched off.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/sys/secrets"
+	"github.com/keyferry/keyferry/internal/secrets"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/sys/unixsock"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/spf13/cobra"
 )
 

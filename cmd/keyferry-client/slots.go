@@ -5,7 +5,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/pkcs11/agent"
 )
 
 func TestStatusOfSeveralSlots(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
 )
 

@@ -15,9 +15,9 @@ var allowed = []string{
 	"github.com/fsnotify/fsnotify", // for the daemon's side of package hsm
 	"golang.org/x/crypto", "golang.org/x/sys", "golang.org/x/text",
 
-	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pubkey", "internal/keys/issuers",
-	"internal/sys/files", "internal/sys/proc", "internal/sys/rawsock", "internal/sys/retry", "internal/sys/schsm", "internal/sys/softhsm",
-	"internal/sys/ckr", "internal/sys/progress", "internal/sys/tlv",
+	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pki/pubkey", "hsm/issuers",
+	"internal/files", "internal/proc", "internal/rawsock", "internal/retry", "internal/schsm", "internal/softhsm",
+	"internal/ckr", "internal/progress", "internal/tlv",
 }
 
 func TestImports(t *testing.T) {

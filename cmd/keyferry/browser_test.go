@@ -12,11 +12,11 @@ import (
 
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/tools/browsertest"
 )
 
 // A tab is a person with a browser that trusts the cluster's owner certificate and nothing else.

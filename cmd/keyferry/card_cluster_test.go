@@ -16,14 +16,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/tools/pivcard"
 )
 
 // A cardCustodian has an account, a passphrase and an emulated PIV card.

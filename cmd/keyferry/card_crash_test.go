@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/coverage/explain"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 // The steps of giving a token another shared code.

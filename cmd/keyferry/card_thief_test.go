@@ -23,10 +23,10 @@ import (
 	"github.com/cloudflare/circl/secretsharing"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"golang.org/x/crypto/argon2"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // TestCertificatesCommand lists a signed certificate, and runs the commands that "show" proposes for it.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // piped returns the name of a pipe with some content, as a shell's process substitution does.

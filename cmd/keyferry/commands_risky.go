@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TestDemoNavigation: the menu, the tabs and the header of "make demo" lead to at most 20 pages. A new page must replace one, or be shown

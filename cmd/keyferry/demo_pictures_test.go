@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // TestPictures takes the pictures of the README and the guides from "make demo". It writes none unless all show a healthy cluster.

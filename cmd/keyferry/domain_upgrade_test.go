@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/sys/softhsm"
+	"github.com/keyferry/keyferry/internal/softhsm"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // ownSoftHSM is not the usual name of the library, so that these daemons do not share the self-test of the others.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/api"
 )
 
 // leaderFreezes stops the leader's process in the middle of its work. The other nodes go on while it sleeps, also with what

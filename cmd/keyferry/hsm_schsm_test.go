@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
+	"github.com/keyferry/keyferry/tools/hsmcard"
 )
 
 func preparedCard(t *testing.T, d *hsmcard.Device) preparedDevice {

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A tokenMaker sets up a module in a directory, with a token "ca".

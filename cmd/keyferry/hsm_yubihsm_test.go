@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/dev/yubihsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
 )
 
 // ownedYubiHSM has a wrap key and an HMAC key with the ID 0010, which must survive the test.

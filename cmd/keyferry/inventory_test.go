@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // inventory returns the rows of one kind, each by column.

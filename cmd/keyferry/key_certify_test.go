@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 // TestCertifyCommands previews, signs and renews with the flags of the guide, with the root in a slot of its own.

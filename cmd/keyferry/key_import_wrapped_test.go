@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
 // wrappedKeys has OpenSSL wrap an EC key and an AES key for node1. It returns pieces of both as they may stand in memory, and a function

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // An otherSystem is the recipient of exports. It has only OpenSSL.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // TestKeysRestoreFindsTheWay tries the ways that one node has. policyByCommand tries the copy from another node.

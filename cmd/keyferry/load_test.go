@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 var loadTime = flag.Duration("load", 30*time.Second, "how long BenchmarkLoad lasts")

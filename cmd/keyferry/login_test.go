@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/config"
 )
 
 // personCard makes a client certificate, writes it to a file, and gives it with its key.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/node/recovery"
 )
 

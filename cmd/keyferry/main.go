@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 func main() {

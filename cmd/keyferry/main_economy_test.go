@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node"
 )
 

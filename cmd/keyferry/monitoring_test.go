@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 const sharedName = "sign.pki.example"

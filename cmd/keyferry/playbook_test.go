@@ -10,12 +10,12 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/node/approvals"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 // A playbook runs commands on the nodes of a new cluster.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/browsertest"
+	"github.com/keyferry/keyferry/tools/browsertest"
 )
 
 // powerCut ends all daemons with SIGKILL and starts them again. Then three people in three browsers, each at

@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
 )
 
 var enrollmentCode = regexp.MustCompile(`kfc_\w+`)

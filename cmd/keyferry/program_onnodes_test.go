@@ -10,13 +10,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/config"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // A programNode is a node on which programs use the client "ca" through Keyferry's module. Its daemon starts its agent.

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/ThalesGroup/crypto11"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 

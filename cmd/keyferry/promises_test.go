@@ -10,7 +10,7 @@ import (
 )
 
 // search tries sequences of actions by each role and pair of roles, and shows that it finds the routes which were open before.
-const search = "internal/cluster/fsm/TestSearchDeep internal/cluster/fsm/TestSearchWide internal/cluster/fsm/TestSearchFindsOldRoutes"
+const search = "cluster/fsm/TestSearchDeep cluster/fsm/TestSearchWide cluster/fsm/TestSearchFindsOldRoutes"
 
 // promises are the items under "Cannot" in docs/concepts/security-model.md, and the tests that try each.
 var promises = map[string]string{
@@ -24,84 +24,84 @@ var promises = map[string]string{
 	"test guesses for a slot that requires smart cards":       "cmd/keyferry/TestCardsOpenSlots cmd/keyferry/TestKilledWhileChangingToCards",
 	"find the private keys of slots in Keyferry's own files":  "cmd/keyferry/TestDemo",
 
-	"approve, or create a login, an API token, a client or an invitation": "internal/cluster/fsm/TestAuthorization " +
-		"internal/cluster/fsm/TestAPITokenRefusals internal/api/apiserver/TestServer",
-	"use the token after it has expired, or on a node that knows of its revocation": "internal/cluster/fsm/TestAPITokenEnds " +
-		"internal/api/apiserver/TestServer cmd/keyferry/TestRemote",
+	"approve, or create a login, an API token, a client or an invitation": "cluster/fsm/TestAuthorization " +
+		"cluster/fsm/TestAPITokenRefusals api/apiserver/TestServer",
+	"use the token after it has expired, or on a node that knows of its revocation": "cluster/fsm/TestAPITokenEnds " +
+		"api/apiserver/TestServer cmd/keyferry/TestRemote",
 
-	"change other keys, or use a right that the client lacks":                                 "internal/cluster/fsm/TestClientActs node/signing/TestPKCS11Clients",
-	"do what needs approval":                                                                  search + " internal/cluster/fsm/TestClientActs",
-	"extend the client's validity":                                                            "internal/cluster/fsm/TestEnrollment node/signing/TestPKCS11Clients",
+	"change other keys, or use a right that the client lacks":                                 "cluster/fsm/TestClientActs node/clients/signing/TestPKCS11Clients",
+	"do what needs approval":                                                                  search + " cluster/fsm/TestClientActs",
+	"extend the client's validity":                                                            "cluster/fsm/TestEnrollment node/clients/signing/TestPKCS11Clients",
 	"wrap a key of the token, or read a key that it has wrapped":                              "node/TestDataKeys",
-	"use the client's certificate for anything else, or use keys with it but without the PIN": "node/signing/TestPKCS11Clients",
+	"use the client's certificate for anything else, or use keys with it but without the PIN": "node/clients/signing/TestPKCS11Clients",
 
-	"use keys on a node that knows that the client is closed, even with a request that was waiting": "node/signing/TestClosedClient " +
-		"node/signing/TestClosingStopsWaitingRequests cmd/keyferry/TestSigningInPeriods",
-	"use keys after the client's period, even on a node that is cut off or restarted": "internal/access/period/TestEndOfPeriod " +
-		"node/signing/TestPeriodEndsOnTheNode cmd/keyferry/TestSigningInPeriods",
+	"use keys on a node that knows that the client is closed, even with a request that was waiting": "node/clients/signing/TestClosedClient " +
+		"node/clients/signing/TestClosingStopsWaitingRequests cmd/keyferry/TestSigningInPeriods",
+	"use keys after the client's period, even on a node that is cut off or restarted": "node/base/period/TestEndOfPeriod " +
+		"node/clients/signing/TestPeriodEndsOnTheNode cmd/keyferry/TestSigningInPeriods",
 	"open a client, extend its period, or give a closed client more, without the approvals for adding a client": search +
-		" internal/cluster/fsm/TestOpeningNeedsApproval internal/cluster/fsm/TestClosedClientGainsNothingUnapproved " +
-		"internal/cluster/fsm/TestClosingEndsRequestsToOpen internal/cluster/fsm/TestNothingElseOpensClient",
+		" cluster/fsm/TestOpeningNeedsApproval cluster/fsm/TestClosedClientGainsNothingUnapproved " +
+		"cluster/fsm/TestClosingEndsRequestsToOpen cluster/fsm/TestNothingElseOpensClient",
 
-	"renew or replace the credential without a new enrollment code": "internal/cluster/fsm/TestReplicas node/signing/TestReplicas",
+	"renew or replace the credential without a new enrollment code": "cluster/fsm/TestReplicas node/clients/signing/TestReplicas",
 
-	"get more keys onto a token that was removed, or waits to be admitted": "internal/cluster/fsm/TestGuardedSlot " +
-		"internal/cluster/fsm/TestLeaveSlot internal/cluster/fsm/TestStolenTokenWaits",
+	"get more keys onto a token that was removed, or waits to be admitted": "cluster/fsm/TestGuardedSlot " +
+		"cluster/fsm/TestLeaveSlot cluster/fsm/TestStolenTokenWaits",
 	"find the codes of manual slots in the backup": "node/TestBackupHasNoManualCode",
 	"open keys that smart cards protect, without enough of the cards": "hsm/TestLock card/TestRound " +
-		"internal/cluster/fsm/TestBackupCards internal/cluster/fsm/TestCardsKeepTheirHolders",
-	"learn anything about its code": "node/custody/TestEverySubset",
+		"cluster/fsm/TestBackupCards cluster/fsm/TestCardsKeepTheirHolders",
+	"learn anything about its code": "node/slots/custody/TestEverySubset",
 
-	"change people, roles or policies":                                        "internal/cluster/fsm/TestAuthorization webconf/TestPermissions",
-	"run programs of their own on a node":                                     "node/TestRestartCommands node/codefiles/TestSafeWay",
-	"hand out authentication codes":                                           search + " internal/cluster/fsm/TestWhoHandsOutCodes",
-	"get the keys of a slot whose code people hold into a token of their own": search + " internal/cluster/fsm/TestGuardedSlot node/TestTokenInGuardedSlot",
+	"change people, roles or policies":                                        "cluster/fsm/TestAuthorization webconf/TestPermissions",
+	"run programs of their own on a node":                                     "node/TestRestartCommands node/slots/codefiles/TestSafeWay",
+	"hand out authentication codes":                                           search + " cluster/fsm/TestWhoHandsOutCodes",
+	"get the keys of a slot whose code people hold into a token of their own": search + " cluster/fsm/TestGuardedSlot node/TestTokenInGuardedSlot",
 
 	"strip a key of its protections by removing its slot, or by restoring or recovering it elsewhere": search +
-		" internal/cluster/fsm/TestTokenComesBack internal/cluster/fsm/TestUnknownTokenComesBack " +
-		"internal/cluster/fsm/TestKeysComeIntoAFreshSlot internal/cluster/fsm/TestRemovedTokensStillGuard " +
+		" cluster/fsm/TestTokenComesBack cluster/fsm/TestUnknownTokenComesBack " +
+		"cluster/fsm/TestKeysComeIntoAFreshSlot cluster/fsm/TestRemovedTokensStillGuard " +
 		"node/TestTakeBackInManualMode node/TestTokenComesBackElsewhere node/TestLevelOutlivesTheSlot " +
 		"node/TestRestoreAfterRemoval node/TestRecoveredKeyKeepsItsPurpose",
 
 	"see or use an isolated slot or anything in it, or approve its requests": "webconf/TestIsolatedSlot " +
-		"internal/cluster/fsm/TestIsolationRefuses internal/cluster/fsm/TestOwnPolicies",
+		"cluster/fsm/TestIsolationRefuses cluster/fsm/TestOwnPolicies",
 	"export a protected key in any other way, even with all packages, " +
 		"all backups and the node's data": "node/TestDomainAgainstAThief node/TestDomainOutlivesItsNodes",
 
-	"change their own rights":    "internal/cluster/fsm/TestAccountRules",
-	"approve their own requests": search + " internal/cluster/fsm/TestVotesThatDoNotCount internal/cluster/fsm/TestPasswordsOfWhoAsks",
-	"change the audit log":       "internal/cluster/fsm/TestChain internal/cluster/fsm/TestAuthorization",
+	"change their own rights":    "cluster/fsm/TestAccountRules",
+	"approve their own requests": search + " cluster/fsm/TestVotesThatDoNotCount cluster/fsm/TestPasswordsOfWhoAsks",
+	"change the audit log":       "cluster/fsm/TestChain cluster/fsm/TestAuthorization",
 
 	"widen access without the approvals of the policies that cover it": search +
-		" internal/cluster/fsm/TestNoWayAroundPolicies internal/cluster/fsm/TestCompareMissesNothing " +
-		"internal/cluster/fsm/TestForceUnderPolicies node/TestRenameForSigningClient",
-	"use a removed node's invitation, approvals or shares, for that node or its successor": "internal/cluster/fsm/TestRemovedNodeNeedsAnotherInvitation " +
-		"internal/cluster/fsm/TestRequestsEndWithTheNodesTheyName internal/cluster/fsm/TestNamesakeGetsNoShares",
-	"approve a request": "internal/cluster/fsm/TestWhoMayVote",
-	"do what a policy covers without one approval more than an account needs": "internal/cluster/fsm/TestConsoleAsks cluster/TestForce",
+		" cluster/fsm/TestNoWayAroundPolicies cluster/fsm/TestCompareMissesNothing " +
+		"cluster/fsm/TestForceUnderPolicies node/TestRenameForSigningClient",
+	"use a removed node's invitation, approvals or shares, for that node or its successor": "cluster/fsm/TestRemovedNodeNeedsAnotherInvitation " +
+		"cluster/fsm/TestRequestsEndWithTheNodesTheyName cluster/fsm/TestNamesakeGetsNoShares",
+	"approve a request": "cluster/fsm/TestWhoMayVote",
+	"do what a policy covers without one approval more than an account needs": "cluster/fsm/TestConsoleAsks cluster/TestForce",
 
 	"send packages in the names of other nodes": "syncpkg/TestTrust node/TestTrustDecides node/TestFalseRecords",
 	"connect as another node": "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers " +
-		"cluster/link/TestLinkRefusesClients internal/cluster/fsm/TestAdmissionLeavesMembersAlone",
+		"cluster/link/TestLinkRefusesClients cluster/fsm/TestAdmissionLeavesMembersAlone",
 	"make up commands of other nodes unnoticed, or change people, policies and nodes with neither an alert " +
-		"nor an audit entry": "cluster/TestLeaderCannotSpeakUnnoticed internal/cluster/fsm/TestChangesInACopyAreNoticed node/TestForgedCommand",
+		"nor an audit entry": "cluster/TestLeaderCannotSpeakUnnoticed cluster/fsm/TestChangesInACopyAreNoticed node/TestForgedCommand",
 	"take back what other nodes have signed in the audit log": "node/audit/TestVerifyAuditMadeUpOwner " +
 		"node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
-	"have its votes count once it is removed": "internal/cluster/fsm/TestVotesEndWithTheirNode",
+	"have its votes count once it is removed": "cluster/fsm/TestVotesEndWithTheirNode",
 
 	"do more through another node than the account can do there": "webconf/TestPermissions " +
-		"webconf/TestOneLogin internal/peer/forward/TestRefusedRequests internal/peer/forward/TestReplay",
+		"webconf/TestOneLogin node/members/forward/TestRefusedRequests node/members/forward/TestReplay",
 	"run scripts of its choice in a page that another node shows for it, " +
-		"or have that page send forms elsewhere": "internal/peer/forward/TestConfine webconf/TestOneLogin",
+		"or have that page send forms elsewhere": "node/members/forward/TestConfine webconf/TestOneLogin",
 
-	"have a useless escrow copy count, if another node has the master escrow key": "internal/cluster/fsm/TestVerifiedCopies " +
-		"internal/cluster/fsm/TestCopyNeedsItsAct node/TestUselessCopies",
+	"have a useless escrow copy count, if another node has the master escrow key": "cluster/fsm/TestVerifiedCopies " +
+		"cluster/fsm/TestCopyNeedsItsAct node/TestUselessCopies",
 
 	"get a certificate in another node's name, or for any web site, without the owner key": "node/TestCertifyNobodyTwice identity/TestHosts",
 
-	"approve without an approver's passkey, or get the keys and shares of more slots by any command": "internal/cluster/fsm/TestSignedApprovals " +
-		"internal/cluster/fsm/TestPasskeyOfAnApprover internal/cluster/fsm/TestPoliciesOfTheTrustGuide internal/cluster/fsm/TestNoWayAroundPolicies " +
-		"internal/cluster/fsm/TestForgedRecovery internal/cluster/fsm/TestNamesakeGetsNoShares node/custody/TestSharesForTheirSplit",
+	"approve without an approver's passkey, or get the keys and shares of more slots by any command": "cluster/fsm/TestSignedApprovals " +
+		"cluster/fsm/TestPasskeyOfAnApprover cluster/fsm/TestPoliciesOfTheTrustGuide cluster/fsm/TestNoWayAroundPolicies " +
+		"cluster/fsm/TestForgedRecovery cluster/fsm/TestNamesakeGetsNoShares node/slots/custody/TestSharesForTheirSplit",
 }
 
 // cannotList matches a line that begins with "Cannot", and the list below it.

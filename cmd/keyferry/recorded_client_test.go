@@ -18,9 +18,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // An exchange is one request of the scenario, with its response.

@@ -9,7 +9,7 @@ import (
 	"encoding/base64"
 	"net/url"
 
-	"github.com/keyferry/keyferry/internal/dev/wraptest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
 // exchangeSteps calls the routes that 1.2.0 added. They have their own cluster, so the earlier steps get the same answers.

@@ -15,10 +15,10 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers/legacy"
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 )
 
-const examplesFile = "../../internal/api/openapi/examples.json"
+const examplesFile = "../../api/openapi/examples.json"
 
 // tolerated are the requests that the server accepts as released, and that the document does not offer.
 var tolerated = []string{"POST /slots/:label/rotation: other case", "POST /slots/:label/rotation: null", "POST /restore/rehearsal: not a member"}

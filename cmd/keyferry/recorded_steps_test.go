@@ -19,11 +19,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // The steps are plain HTTP and literal JSON, because the types of the API are what they check.

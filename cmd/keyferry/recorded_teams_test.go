@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/daemon/config"
 )
 
 // teamSteps calls the routes that 1.0.0 added. They have their own cluster, so the earlier steps get the same answers.

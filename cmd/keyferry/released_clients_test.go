@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
+	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/pkcs11/agent"
+	"github.com/keyferry/keyferry/pkcs11/cryptoki"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/miekg/pkcs11"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/internal/p11client/agent"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/pkcs11/agent"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // The slots that the files have since withExports.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/tools/hsmcard"
 )
 
 // The slots that the files have since withSpareCodes.

@@ -18,16 +18,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
-	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/tools/hsmcard"
 	"golang.org/x/sys/unix"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/terminaltest"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
 )
 

@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/daemon"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon"
-	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/pelletier/go-toml/v2"
 )
 

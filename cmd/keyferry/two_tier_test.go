@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/config"
+	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/dev/guiderun"
-	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/tools/guiderun"
 )
 
 const (

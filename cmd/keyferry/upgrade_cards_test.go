@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/tools/pivcard"
 )
 
 // cardWaits requires that a custodian's card is refused while node2 runs a program before protocol 4, and before anybody enters

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // oneLogin uses the console of the first node, which is newer, for the second. A program before protocol 4 takes no forwarded

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 //go:embed testdata/cloudkms.c

@@ -16,8 +16,8 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/worker"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/sys/softhsm"
+	"github.com/keyferry/keyferry/internal/softhsm"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // Main runs a package's tests. The package's test binary is also the program that its modules start

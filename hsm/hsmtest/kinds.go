@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 const mechEdwardsGen = 0x1055 // CKM_EC_EDWARDS_KEY_PAIR_GEN

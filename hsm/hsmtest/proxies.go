@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 //go:embed testdata/p11kit.c

@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
+	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TPM runs a software TPM with its state in dir, and returns how to run tpm2-pkcs11 on it. TPM2_PKCS11_MODULE names a module

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/dev/yubihsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest/yubihsm"
 )
 
 // The label of a YubiHSM's token, and its authentication codes.

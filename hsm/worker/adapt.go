@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/keys/issuers"
+	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/miekg/pkcs11"
 )
 

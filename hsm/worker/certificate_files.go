@@ -20,7 +20,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/miekg/pkcs11"
 )
 

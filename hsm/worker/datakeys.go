@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/softhsm"
+	"github.com/keyferry/keyferry/internal/softhsm"
 	"github.com/miekg/pkcs11"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 

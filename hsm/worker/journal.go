@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // A journal holds the entries of one module. Each entry is a file next to the module's lock file.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/proc"
-	"github.com/keyferry/keyferry/internal/sys/rawsock"
+	"github.com/keyferry/keyferry/internal/proc"
+	"github.com/keyferry/keyferry/internal/rawsock"
 	"golang.org/x/sys/unix"
 )
 

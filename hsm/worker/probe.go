@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/pkcs11"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.

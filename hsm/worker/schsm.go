@@ -10,8 +10,8 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/schsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/internal/schsm"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 

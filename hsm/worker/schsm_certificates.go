@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/keyferry/keyferry/internal/schsm"
 	"github.com/miekg/pkcs11"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/keyferry/keyferry/internal/schsm"
 )
 
 // correct sets which keys are extractable, and moves the card's own device key from Keys to DeviceKeys. o must have all keys of

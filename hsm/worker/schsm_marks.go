@@ -11,7 +11,7 @@ import (
 	"crypto/sha256"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/schsm"
+	"github.com/keyferry/keyferry/internal/schsm"
 )
 
 // marksFile holds the marks. It is the file of the card's last possible data object. Modules do not show that object as long as

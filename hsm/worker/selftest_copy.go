@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 

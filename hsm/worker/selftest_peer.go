@@ -22,7 +22,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // peerRSA returns the peer's RSA key. It is generated once, because that takes longer than the rest of the test.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/progress"
+	"github.com/keyferry/keyferry/internal/progress"
 )
 
 // runningTests is what the tests of a worker have in common.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/miekg/pkcs11"
 )
 

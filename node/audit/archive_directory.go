@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // asideSuffix marks a damaged file that was replaced. It is kept as evidence until somebody deletes it.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // An index lists the intact files of an archive. It is in the node's database, so that the loss of the whole directory shows.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Retention limits an archive. A file is removed as soon as one limit says so. The zero value keeps everything.

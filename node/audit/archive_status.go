@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // ArchiveStatus is the state of the files in which a node keeps the audit log.

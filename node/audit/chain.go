@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // chainCheck verifies the hash chain of a file, and reports entries as changed, missing, swapped or out of place. It reads

@@ -1,5 +1,5 @@
 // Package audit checks, signs, archives and exports the audit log, and sends it to syslog. An exported file can be verified without a
-// cluster; internal/cluster/fsm/AUDIT.md has its format.
+// cluster; cluster/fsm/AUDIT.md has its format.
 package audit
 
 import (
@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestVerifyAuditRenewedIdentity: what a node signed under its old certificate and what it signs under a later

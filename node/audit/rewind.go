@@ -3,7 +3,7 @@ package audit
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // Rewind prepares a node for an audit log that continues differently after an entry. It forgets the node's last signature, and

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 	"go.etcd.io/bbolt"
 )
 

@@ -8,17 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
-// TestAuditByPublicTools runs the commands of internal/cluster/fsm/AUDIT.md as they stand, on a good file and on bad ones.
+// TestAuditByPublicTools runs the commands of cluster/fsm/AUDIT.md as they stand, on a good file and on bad ones.
 func TestAuditByPublicTools(t *testing.T) {
 	t.Parallel()
 	for _, tool := range []string{"jose", "jq", "openssl"} {
 		hsmtest.Tool(t, tool)
 	}
-	text, err := os.ReadFile("../../internal/cluster/fsm/AUDIT.md")
+	text, err := os.ReadFile("../../cluster/fsm/AUDIT.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // chained is the state of a cluster with n audit entries.

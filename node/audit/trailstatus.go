@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // AuditStatus is the state of the audit log, as this node sees it.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // An AuditArchive has the files of the audit log.

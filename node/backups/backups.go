@@ -15,15 +15,15 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/backups/strangers"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/backups/strangers"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/node/store"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

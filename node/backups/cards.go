@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backups/spares"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups/spares"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // cardRequestLife is the lifetime of a request to a card.

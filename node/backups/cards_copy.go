@@ -1,4 +1,4 @@
-// This file lets a card copy its shares to a spare, which then opens the same backups. See internal/backups/spares.
+// This file lets a card copy its shares to a spare, which then opens the same backups. See node/backups/spares.
 
 package backups
 
@@ -10,10 +10,10 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backups/spares"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups/spares"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // CheckCopy returns why a card cannot copy its shares to any spare on this node, or nil.

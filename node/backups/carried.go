@@ -6,7 +6,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // Carry records, on the actor's word, a place at which the drilled file with a digest is kept under a name.

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/minio/minio-go/v7"
 )
 

@@ -7,8 +7,8 @@ package backups
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // lockRecord returns the key in the node's store under which a lock is remembered.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 	"golang.org/x/sys/unix"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // A Place is a destination for backups. A backup counts once it has been read back and compared. No file is ever replaced,

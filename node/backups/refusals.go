@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/sys/ckr"
+	"github.com/keyferry/keyferry/internal/ckr"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 

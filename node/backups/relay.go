@@ -6,9 +6,9 @@ package backups
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/rewrap"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keys/rewrap"
 )
 
 // Relay returns the state of the admin token for the seat of a token whose backups need a relay, or "".

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keys/rewrap"
 )
 
 // TestRefusedRelay: seats tell of a refusal until the admin token has passed keys on.

@@ -8,9 +8,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // protocolRuns is the first protocol in which nodes report their backups.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A profile is one section of a credentials file in the format of the AWS tools.

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 )

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // CardAsked returns the open request of AskCard with an ID.

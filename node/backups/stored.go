@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Stored is a backup file at one of this node's destinations or, without File, a destination that cannot be listed.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // The intervals and limits of surveys.

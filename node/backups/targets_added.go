@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/sys/errs"
+	"github.com/keyferry/keyferry/internal/errs"
 )
 
 // BuiltIn is the name of the destination in the data directory.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // prune forgets the backups at a target that are no longer needed, and deletes them if it is a directory.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // One node was offline when the code was replaced, and the other has closed its slots since.

@@ -8,9 +8,9 @@ import (
 	"time"
 	"unique"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/keycache"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
 
 // This file is the fast comparison that a Cache uses. Most keys are identical on all nodes that hold them (their holders), and most keys have

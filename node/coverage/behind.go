@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/reconcile"
 )
 
 // A node that has a key can still be behind: it may lack certificates, or names that were changed on another node.

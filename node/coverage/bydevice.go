@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // An HA group, a security world or a cloud cluster copies keys itself. If an administrator has declared that, Keyferry copies

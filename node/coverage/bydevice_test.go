@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // clustered is a slot whose tokens have these serial numbers on node1, node2 and node3. Their HSM does not take Keyferry's transport key.

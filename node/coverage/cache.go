@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/keycache"
-	"github.com/keyferry/keyferry/internal/sys/cow"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cow"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
 
 // CacheAge is the lifetime of cached results that depend on the time, such as a package's expiry. A key that stops

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/keycache"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
 
 // A Census records which nodes hold which keys of a slot. Building one is linear in the keys of all nodes, so the sync engine

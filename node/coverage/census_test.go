@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A census that follows random changes equals a new one.

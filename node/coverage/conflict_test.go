@@ -3,7 +3,7 @@ package coverage
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestCompareKeys: what two keys have in common, on whichever node, and in one order for all who ask.

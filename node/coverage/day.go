@@ -3,7 +3,7 @@ package coverage
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 func Day(t time.Time) string {

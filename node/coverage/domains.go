@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // OutsideDomain says why a token neither receives nor creates keys, with the remedy.

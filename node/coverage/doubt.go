@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.

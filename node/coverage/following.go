@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A Deletion is a key that a program has deleted on a node, and that others are about to destroy.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A Forecast predicts the effects if a node restarts now: which slots stay closed, which keys no node can use, and which applications stop.

@@ -1,7 +1,7 @@
 package coverage
 
 import (
-	"github.com/keyferry/keyferry/internal/sys/cow"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // A Group stands for keys of one slot and type that have the same holders and the same presence on each node. A group of several

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // Idle reports whether a node has nothing to send, because each of its keys is alike on all other nodes or in transit to them.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/reconcile"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A key was renamed on node1. Coverage, waiting and the metrics agree that it is incomplete on node3, and coverage says why it stays so.

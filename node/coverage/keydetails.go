@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // KeyDetails is all that is known of one key.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // KeyNames returns the names of all keys that some node holds in a slot, by fingerprint.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // Losses describes what the cluster would lose with a node, according to the replicated state.

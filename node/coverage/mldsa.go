@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // Many HSMs have no ML-DSA. A seat reports the parameter sets that its token has received in the self-test, and is sent no others.

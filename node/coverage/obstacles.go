@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // An obstacle keeps a key on its token. fsm.Held stores it as a code, optionally followed by a colon and a value; decisions

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // This file compares copies that have no entry, which is the versioned list of a key's names and objects. Nodes report none while some node

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Wanted names a key to wait for, by its label, its ID or both, and the number of nodes that must have it.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // TestUnableNode: a node whose HSM cannot take a key is a gap, until the policy leaves the type out.

@@ -3,7 +3,7 @@ package coverage
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A requirement says where a key of a slot must be to count as ready: on a number of nodes, so that it can be used there, and on as many

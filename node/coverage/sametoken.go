@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/cow"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/cow"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // Nodes may see the same token: a partition of a network HSM, or the one token of a cloud cluster. Then they share one copy of

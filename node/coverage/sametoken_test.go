@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // seeing has nodes of the slot ca state the transport key of one token each, and some of them the same.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/selftests"
+	"github.com/keyferry/keyferry/node/coverage/selftests"
 )
 
 // HSMs wrap keys in different ways (hsm.Schemes). A seat reports the schemes that its token can use, and the source takes the

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // TestSchemes: how keys go between nodes whose HSMs wrap them in different ways, and what is said where they cannot.

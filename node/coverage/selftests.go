@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/keys/selftests"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/selftests"
 )
 
 // heedSelfTests ends the attempts to copy a key once they have failed as a self-test predicts. If only some senders have failed the test,

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TrustEdge is the trust of one node in another, as it is, or as it was until it was removed.

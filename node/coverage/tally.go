@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A SlotTally counts the keys of a slot, for monitoring.

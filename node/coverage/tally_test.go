@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestTally: what counts as ready goes by the policy of the slot; gaps have an age by their kind.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A Theft lists what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // This file encodes and compares the attributes of a key's copies. They are compared with the package at import, and from then on between the

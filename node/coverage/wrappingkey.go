@@ -3,8 +3,8 @@ package coverage
 import (
 	"fmt"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // The owner's wrapping key is the last choice: what it wraps stays within one family of devices, and its shares open it.

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/access"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // Path is the route at which a node reports its HSMs to other nodes. With the query "now" it queries its modules first.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/access"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // An Overview lists the HSMs of all nodes.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // TestList puts together the HSMs of four nodes: one that tells all, one with a token that was pulled out, one that is offline, and

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // Heartbeat and Silence are for nodes that share a busy process with other clusters. With the defaults, such a process's pauses

@@ -17,10 +17,10 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // Console is root at the console of the node.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Late returns a replica that is behind from now on: its commands are carried out, but it does not see their results.

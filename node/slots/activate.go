@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/retry"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // Activate opens a slot of this node with a code that a user has just entered. It works without a quorum.

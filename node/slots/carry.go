@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // carrier is the actor that sends fsm.CarrySeat. It stands for root on this node, who has brought the node back. Approval policies

@@ -6,11 +6,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/access/review/local"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // lacksTakenToken reports whether another node has taken over the token that n names, and this node's HSM does not show it. The module must

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.

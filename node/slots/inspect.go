@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/access/review/local"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
 // An ExistingToken names a token that is in no slot of this node, with its code.

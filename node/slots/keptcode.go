@@ -7,10 +7,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/presets"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/presets"
 )
 
 // Kept is the mode in which users know the code of a token and the node stores it too, so the slot opens after a restart and the

@@ -12,13 +12,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/access/review/local"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/store"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"go.etcd.io/bbolt"
 )
 

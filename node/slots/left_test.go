@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // A rejoin stores the record of a removed token again, when its slot may have another one.

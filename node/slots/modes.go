@@ -9,9 +9,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // ChangeCode replaces the code of a manual slot. The token checks the old one, once.

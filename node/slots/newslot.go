@@ -11,15 +11,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/access/review/local"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/progress"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/progress"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keyforms"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
 // NewSlot says which slot to create on this node.

@@ -3,7 +3,7 @@ package slots
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 func TestUsualMode(t *testing.T) {

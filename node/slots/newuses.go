@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // UsesObstacle returns why an actor cannot set the allowed purposes while creating a slot, or "".

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/access/review/local"
+	"github.com/keyferry/keyferry/node/base/local"
 )
 
 // showChosenHSM adds to the review which HSM gets a new token, if the module is a proxy for several kinds. The first one with an empty

@@ -15,11 +15,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/progress"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/internal/progress"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

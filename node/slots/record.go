@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/store"
 )
 
 // A seatRecord is the stored state of this node's token in a slot. It is stored as JSON, so its fields must keep their names.

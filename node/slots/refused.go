@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // isFinal reports whether the cluster has certainly not applied a command, and would refuse it again.

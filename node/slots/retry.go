@@ -8,10 +8,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/errs"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/errs"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody

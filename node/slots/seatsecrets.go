@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // A Secret describes the token of a slot in a backup. Code is set if the node stores it.

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // A SharedCode is the code that the token of this node has in one generation of a shared slot. The caller clears it.

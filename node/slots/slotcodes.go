@@ -5,8 +5,8 @@ package slots
 import (
 	"cmp"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/apps"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/slots/apps"
 )
 
 // Withheld returns why an application does not get the code of a slot now, or "" if it does.

@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/tokens"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 const refusedReason = "the token refuses the stored code: another program has changed it, or the token is locked, as a TPM can be after power cuts. " +

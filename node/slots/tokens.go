@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/access/review"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 var errNoSuchToken = errors.New("no token with the serial number")

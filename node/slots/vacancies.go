@@ -6,7 +6,7 @@ package slots
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // ProposedMode returns the default mode of a node's new token: that of the lost token that it replaces, or else UsualMode. A token

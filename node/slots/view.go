@@ -5,7 +5,7 @@ package slots
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // A View is the current state of this node's token in a slot.

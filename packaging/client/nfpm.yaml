@@ -1,4 +1,4 @@
-# The deb and the RPM for PKCS#11 clients. internal/dev/packaging fills the directory "root", sets the variables and runs nfpm.
+# The deb and the RPM for PKCS#11 clients. tools/packaging fills the directory "root", sets the variables and runs nfpm.
 name: keyferry-client
 version: ${PKG_VERSION}
 version_schema: none

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/dev/hsmcard"
+	"github.com/keyferry/keyferry/tools/hsmcard"
 )
 
 // TestCard writes the shell variables that describe the card to card.env, and keeps the card in its reader until SIGTERM.

@@ -31,8 +31,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/p11client"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/cloudflare/circl/sign"
 
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // A Client is a program that a crypto officer has added as a client.

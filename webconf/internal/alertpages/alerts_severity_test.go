@@ -3,7 +3,7 @@ package alertpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // TestSentencesKeepTheirSeverity: a warning with an urgent effect stays a warning, as in "keyferry status".

@@ -3,7 +3,7 @@ package alertpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 func TestActivationIsNotDoneWhileClosed(t *testing.T) {

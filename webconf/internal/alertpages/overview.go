@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/console/overview"
-	"github.com/keyferry/keyferry/internal/console/timeline"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/api/auditlog"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/auditpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
+	"github.com/keyferry/keyferry/webconf/internal/overview"
+	"github.com/keyferry/keyferry/webconf/internal/timeline"
 )
 
 // Rows of each list, so that all are on the first screen.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/internal/web/auditlog"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/auditlog"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

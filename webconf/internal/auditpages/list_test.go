@@ -3,8 +3,8 @@ package auditpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/api/auditlog"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 

@@ -3,8 +3,8 @@ package auditpages
 import (
 	"html/template"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/signatures"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/pki/signatures"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -3,7 +3,7 @@ package auditpages
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -1,9 +1,9 @@
 package backuppages
 
 import (
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // This file records where people keep a backup. A place is added on the result of a drill, which names the file by its digest.

@@ -3,9 +3,9 @@ package backuppages
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/backups/change"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/recovery/change"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"

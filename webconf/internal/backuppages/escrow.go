@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/coverage/explain"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
 // A key in escrow has a copy that the cluster keeps, wrapped for a master escrow key in an HSM. With that copy, the key can be recovered after

@@ -1,7 +1,7 @@
 package backuppages
 
 import (
-	"github.com/keyferry/keyferry/internal/backups/rehearse"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

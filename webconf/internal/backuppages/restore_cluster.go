@@ -3,9 +3,9 @@ package backuppages
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -9,18 +9,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Once the accounts and settings of a lost cluster are restored, each node gets its slots and keys back in the "flow" of package restoreflow.

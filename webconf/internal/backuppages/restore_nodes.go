@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // The page of a restore also leads through what the other nodes need: their invitations, the decision that they get codes, and the

@@ -1,10 +1,10 @@
 package backuppages
 
 import (
-	"github.com/keyferry/keyferry/internal/backups/sheet"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/recovery/sheet"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func sheetPage(c *base.Call) error {

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // Addresses of pages to which the menu or several features lead. Package paths has those that other interfaces need too.

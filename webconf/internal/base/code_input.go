@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // A codeInput is the input for an existing authentication code. On some HSMs, a code consists of the name of a user or key and a password. The

@@ -8,15 +8,15 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/keyferry/keyferry/internal/api/apiserver"
-	"github.com/keyferry/keyferry/internal/backups/change"
-	"github.com/keyferry/keyferry/internal/console/timeline"
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/web/authn"
-	"github.com/keyferry/keyferry/internal/web/proxies"
-	"github.com/keyferry/keyferry/internal/web/webcert"
+	"github.com/keyferry/keyferry/api/apiserver"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/api/proxies"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/members/webcert"
+	"github.com/keyferry/keyferry/node/recovery/change"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/timeline"
 	"github.com/labstack/echo/v4"
 )
 

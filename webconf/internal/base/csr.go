@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 
 // SendCSR sends a certificate request as a file.

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // A Dialog is a small page with one form: a confirmation, or a few fields.

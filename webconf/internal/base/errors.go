@@ -4,13 +4,13 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/authn"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // Errors of this package's own.

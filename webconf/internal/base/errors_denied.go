@@ -3,7 +3,7 @@ package base
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // nameMissingRole replaces a handler's "denied" error with one that names the role that the user lacks. The route's guard cannot do that for a

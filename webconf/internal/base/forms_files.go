@@ -4,7 +4,7 @@ import (
 	"io"
 	"mime"
 
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/labstack/echo/v4"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/labstack/echo/v4"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // Fields of a form for selected nodes.

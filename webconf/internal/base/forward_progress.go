@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/members/forward"
 )
 
 // The turns of a lengthy form run apart from its request. If they take long, the browser is led to the page of results, which follows them.

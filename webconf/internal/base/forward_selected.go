@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/sys/guess"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/internal/guess"
+	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // Some forms let the user select the nodes on which they act. The node of the login sends such a form to one selected node after the other,

@@ -4,7 +4,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/node/members/forward"
 )
 
 // RequestFor returns this request with another address.

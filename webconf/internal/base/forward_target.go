@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/web/authn"
-	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/members/forward"
 )
 
 // The receiving end of a forwarded request. A user who is logged in on one node can use the pages of another under /on/NODE/. Such a request

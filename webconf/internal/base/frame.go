@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // A Frame holds the data of the layout around every page.

@@ -3,10 +3,10 @@ package base
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/overview"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/webconf/internal/overview"
 )
 
 // HeaderCounts holds the counts in the header of every page.

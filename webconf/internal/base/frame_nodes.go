@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // A nodeLink is a node's marker in the header.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // SlotActive reports whether a slot is active on a node, as that node last reported.

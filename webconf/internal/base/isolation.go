@@ -1,23 +1,23 @@
 package base
 
 import (
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/access"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/notify"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // An isolated slot is hidden from users whose roles do not include it. This file keeps such slots out of forms and pages.
 
-// classified lists the result types that pages get from the packages of node. TestResponseFields in internal/access reads this list, and
+// classified lists the result types that pages get from the packages of node. TestResponseFields in cluster/access reads this list, and
 // checks that each text field of these types is classified, so that the filter knows whether it can name a slot.
 type classified interface {
 	[]acts.Job | []backup.LeftOut | fsm.App | []fsm.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |

@@ -3,8 +3,8 @@ package base
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/httpserve"
 )
 
 // Forms and files have the limits of the API.

@@ -1,8 +1,8 @@
 package base
 
 import (
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // inUse reports whether a cluster uses what the tab with a path is about. Until then, only links and the search lead there.

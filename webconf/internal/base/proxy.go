@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/netip"
 
-	"github.com/keyferry/keyferry/internal/web/proxies"
+	"github.com/keyferry/keyferry/api/proxies"
 )
 
 // TrustProxies replaces the reverse proxies that may name the address of a client.

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // functions returns the template functions that belong to no feature.

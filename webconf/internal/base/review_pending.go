@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/httperr"
 )
 
 // reviewTime bounds how long a form stays in memory, with its codes.

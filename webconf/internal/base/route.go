@@ -3,9 +3,9 @@ package base
 import (
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
 // A Route is one thing that can be asked. Its constructors require a permission, and its methods declare its other properties.

@@ -3,9 +3,9 @@ package base
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/labstack/echo/v4"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // An action on an HSM that needs approval does not run when it is approved: its requester must send the same request again. The form is

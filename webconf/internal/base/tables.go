@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 	"github.com/labstack/echo/v4"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/assets"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // Views are the templates of all pages, in one set. A copy of the layout and the parts for each page would take 19 MiB.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/cards"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/node/slots/cards"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

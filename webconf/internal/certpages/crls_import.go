@@ -3,9 +3,9 @@ package certpages
 import (
 	"net/url"
 
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // An ImportCRLView is the data of the preview of an imported CRL.

@@ -6,8 +6,8 @@ import (
 	"unicode"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // consentOf returns what a script confirms with its form. A person confirms in the review instead.

@@ -3,9 +3,9 @@
 package certpages
 
 import (
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // rolloverForm returns the form for the first certificate of the key of st, with the values that would renew that of the key like.

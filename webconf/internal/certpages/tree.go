@@ -1,13 +1,13 @@
 package certpages
 
 import (
-	"github.com/keyferry/keyferry/internal/status/register"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/register"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // deepestCA is the last level of the tree that is indented further.

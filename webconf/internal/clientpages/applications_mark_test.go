@@ -3,7 +3,7 @@ package clientpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 func TestMarkOfApplicationThatWasNeverRestarted(t *testing.T) {

@@ -3,10 +3,10 @@ package clientpages
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/console/picture"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/picture"
 )
 
 // PicturedPrograms returns the programs for the picture of the cluster, with the states that their list shows. If that list has several

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

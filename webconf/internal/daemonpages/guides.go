@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/console/guides"
+	"github.com/keyferry/keyferry/webconf/guides"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/labstack/echo/v4"
 )

@@ -3,7 +3,7 @@ package daemonpages
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

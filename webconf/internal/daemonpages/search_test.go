@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/search"
-	"github.com/keyferry/keyferry/internal/status/query"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/internal/search"
 )
 
 func TestSearchForSigningClient(t *testing.T) {

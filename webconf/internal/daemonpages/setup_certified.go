@@ -1,8 +1,8 @@
 package daemonpages
 
 import (
+	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )

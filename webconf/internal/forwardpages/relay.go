@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // The sending end of a forwarded request. The node of the login passes a request for /on/NODE/PATH to that node, and shows the answer in its

@@ -1,7 +1,7 @@
 package forwardpages
 
 import (
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

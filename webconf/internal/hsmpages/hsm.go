@@ -5,11 +5,11 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // An HSMView is the data of the page of this node's HSMs.

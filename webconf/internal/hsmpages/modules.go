@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/libraries"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/hsms/libraries"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Keys that cannot be copied are reported as missing on other nodes and in backups. To "accept" such a key is to record, with a reason, that

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )

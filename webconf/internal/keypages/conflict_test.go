@@ -3,9 +3,9 @@ package keypages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // seatIn returns a seat whose token is identified by a key ring.

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/console/keylist"
-	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/internal/keylist"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
 // The list of keys by node has a cell for each key and node.

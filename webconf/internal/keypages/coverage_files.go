@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/console/keylist"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/keylist"
 )
 
 // attachCoverage names the file that an answer is kept in.

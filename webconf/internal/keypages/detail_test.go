@@ -3,7 +3,7 @@ package keypages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 func TestCRLIsGreenOnlyIfItWorks(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/words"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -8,15 +8,15 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/keywrap"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // The import of a key that another system has wrapped. The file is encrypted already, so this page needs no script. An import key is in one

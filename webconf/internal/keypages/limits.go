@@ -3,7 +3,7 @@ package keypages
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
 )
 
 // lookTime is how long a page waits for a token to list its keys: as long as the API does.

@@ -2,10 +2,10 @@ package keypages
 
 import (
 	"github.com/go-jose/go-jose/v4"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 type receiptView struct {

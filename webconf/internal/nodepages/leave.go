@@ -1,7 +1,7 @@
 package nodepages
 
 import (
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/custody"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/members/nodekey"
+	"github.com/keyferry/keyferry/node/slots/custody"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
 )

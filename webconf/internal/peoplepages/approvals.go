@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/console/overview"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
+	"github.com/keyferry/keyferry/webconf/internal/overview"
 )
 
 // ApprovalsView is everything that waits for people.

@@ -3,7 +3,7 @@ package peoplepages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
 func TestReleaseEndsWhereOneCanGoOn(t *testing.T) {

@@ -3,9 +3,9 @@ package peoplepages
 import (
 	"net/url"
 
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
-	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

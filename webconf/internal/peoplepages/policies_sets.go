@@ -5,9 +5,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

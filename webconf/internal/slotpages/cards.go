@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/backups/change"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/recovery/change"
+	"github.com/keyferry/keyferry/node/slots/custody"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
 )

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/internal/backups/spares"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups/spares"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/slots/custody"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 type cardView struct {

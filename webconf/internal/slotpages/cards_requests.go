@@ -3,13 +3,13 @@ package slotpages
 import (
 	"slices"
 
+	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/slots/custody"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 func findCardRequest(c *base.Call) (card.Asked, error) {

@@ -3,12 +3,12 @@ package slotpages
 import (
 	"net/http"
 
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A spare for backups takes two steps: the spare is registered, and then its original copies its shares to it.

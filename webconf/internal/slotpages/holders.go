@@ -3,10 +3,10 @@ package slotpages
 import (
 	"cmp"
 
-	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/slots/custody"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
 // newCodeHolders returns, for a page of tokens, who holds the authentication code of each.

@@ -5,12 +5,12 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/presets"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // This file has what follows from what a slot is for: the values of its form, and the steps after it.

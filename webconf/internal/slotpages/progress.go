@@ -6,8 +6,8 @@ import (
 	"context"
 
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // detach runs work for a form. If that takes long, it returns the ID of the job that continues, so work must not use c. A script

@@ -3,7 +3,7 @@ package slotpages
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/node/members/forward"
 )
 
 func TestWorkThatContinuesIsNotCalledDone(t *testing.T) {

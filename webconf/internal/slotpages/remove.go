@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/status/situation"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 

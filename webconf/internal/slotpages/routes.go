@@ -4,10 +4,10 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // Routes returns the routes of slots, their codes, custodians and smart cards.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/status/situation"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 // A slotTest is the result of the self-test of a slot's token, as pages show it.

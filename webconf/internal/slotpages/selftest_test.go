@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 )
 
 func TestSelfTestNamesFailedKinds(t *testing.T) {

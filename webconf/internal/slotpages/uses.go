@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
-	"github.com/keyferry/keyferry/webconf/paths"
 )
 
 // A usesView shows the uses and accounts of a slot, with a form to change them.

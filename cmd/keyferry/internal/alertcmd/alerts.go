@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/spf13/cobra"
 )
 

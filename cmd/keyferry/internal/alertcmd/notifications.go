@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/node/notify"
 	"github.com/spf13/cobra"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/outbound"
+	"github.com/keyferry/keyferry/node/outbound"
 )
 
 // existingRecipient compares an existing recipient with the one that a request would create, for --if-not-exists.

@@ -3,7 +3,7 @@ package alertcmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 var stepWords = map[string]string{situation.StepOpen: "To do: ", situation.StepDone: "Done: "}

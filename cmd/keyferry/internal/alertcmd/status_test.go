@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 )
 
 func TestVotesOfARemovedNode(t *testing.T) {

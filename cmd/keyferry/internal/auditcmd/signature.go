@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/auditlog"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/signatures"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/web/auditlog"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/pki/signatures"
 	"github.com/spf13/cobra"
 )
 

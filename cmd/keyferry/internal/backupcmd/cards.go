@@ -3,9 +3,9 @@ package backupcmd
 import (
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )

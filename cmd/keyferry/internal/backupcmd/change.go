@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/change"
+	"github.com/keyferry/keyferry/node/recovery/change"
 	"github.com/spf13/cobra"
 )
 

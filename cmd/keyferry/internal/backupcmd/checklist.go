@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/spf13/cobra"
 )
 

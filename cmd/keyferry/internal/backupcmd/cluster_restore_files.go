@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/sys/secrets"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/secrets"
 )
 
 // companions are the extensions of what people keep beside backups: certificates, requests, CRLs, the recovery sheet and the configuration.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // chooseHistory returns a view whose plan is for one history. If the backups have several, it takes that of --history, or asks at a terminal.

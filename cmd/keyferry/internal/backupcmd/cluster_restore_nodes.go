@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // The command restores the other nodes too if a person says so: with --node, or at the terminal. Otherwise no code leaves this node.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/backups/restoreflow"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 )
 
 func restorePlanRows(v restoreflow.View, row func(...any)) {

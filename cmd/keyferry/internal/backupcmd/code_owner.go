@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // The recovery code confirms the owner that the cluster has when it is entered. While the owner is being replaced, that is the previous one.

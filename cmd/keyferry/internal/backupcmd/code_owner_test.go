@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 )
 
 // replacingNode returns a client of a node whose new owner waits for node2 during the first requests.

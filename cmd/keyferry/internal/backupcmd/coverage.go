@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 

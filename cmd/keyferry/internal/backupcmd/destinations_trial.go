@@ -3,8 +3,8 @@ package backupcmd
 import (
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // drillSource returns the named backup, or the best one for a drill.

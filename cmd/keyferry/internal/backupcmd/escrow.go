@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/spf13/cobra"
 )
 

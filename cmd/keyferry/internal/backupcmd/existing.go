@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/peer/outbound"
-	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/spf13/cobra"
 )
 

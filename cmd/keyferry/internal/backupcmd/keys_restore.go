@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/wayback"
-	"github.com/keyferry/keyferry/node/escrow"
+	"github.com/keyferry/keyferry/node/access/review"
+	"github.com/keyferry/keyferry/node/backups/escrow"
+	"github.com/keyferry/keyferry/node/recovery/wayback"
 	"github.com/spf13/cobra"
 )
 

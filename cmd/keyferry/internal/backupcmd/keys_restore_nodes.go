@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/wayback"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/access/review"
+	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/recovery/wayback"
 )
 
 // fromOtherNodes brings back keys that other nodes still have. It first keeps those that are about to be deleted, because that cannot wait

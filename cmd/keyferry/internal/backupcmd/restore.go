@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/spf13/cobra"
 )
 

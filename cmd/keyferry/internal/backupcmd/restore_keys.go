@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 func restoreKeysFrom(ctx context.Context, a *base.App, from base.BackupSource, q restoreFlags) error {

@@ -7,10 +7,10 @@ import (
 	"os"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // This file notices a wrong source before somebody fetches and types the recovery code. What it cannot tell is left to the node.

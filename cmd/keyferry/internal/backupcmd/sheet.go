@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/sheet"
+	"github.com/keyferry/keyferry/node/recovery/sheet"
 	"github.com/spf13/cobra"
 )
 

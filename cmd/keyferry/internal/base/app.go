@@ -3,8 +3,8 @@ package base
 import (
 	"io"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )

@@ -6,8 +6,8 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // A BackupSource locates a backup: a file on this machine, or one that the node stores.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/spf13/cobra"
 )
 

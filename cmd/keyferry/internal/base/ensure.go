@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/retry"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/spf13/cobra"
 )
 

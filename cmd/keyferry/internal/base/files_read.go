@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/access/people"
 )
 
 // ReadCertificates reads a file with certificates; none when there is no file.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/sys/secrets"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/secrets"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/spf13/cobra"
 )
 

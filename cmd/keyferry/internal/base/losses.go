@@ -1,7 +1,7 @@
 package base
 
 import (
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 // IsReviewed reports whether the next call shows its consequences to a person, or is a dry run.

@@ -3,8 +3,8 @@ package base
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/figures"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/node/status/figures"
 )
 
 // Overview returns the figures of the cluster, as the node words them for its overview. It returns nil if the daemon is too old to do so,

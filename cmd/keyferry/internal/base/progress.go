@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/sys/progress"
+	"github.com/keyferry/keyferry/internal/progress"
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 )

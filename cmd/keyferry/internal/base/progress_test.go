@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/terminaltest"
-	"github.com/keyferry/keyferry/internal/sys/progress"
+	"github.com/keyferry/keyferry/internal/progress"
 	"github.com/spf13/cobra"
 )
 

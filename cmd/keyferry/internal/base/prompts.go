@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/words"
-	"github.com/keyferry/keyferry/internal/sys/secrets"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/internal/secrets"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // Secrets asks for codes: on a terminal without showing them, otherwise one to a line of standard input.

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/sys/secrets"
-	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/spf13/cobra"
 )
 

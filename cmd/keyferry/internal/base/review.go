@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/spf13/cobra"
 )
 

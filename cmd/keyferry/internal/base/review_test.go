@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/terminaltest"
-	"github.com/keyferry/keyferry/internal/access/review"
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/access/review"
 )
 
 func TestNoCallAfterAFailedReview(t *testing.T) {

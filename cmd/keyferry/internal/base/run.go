@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 	"github.com/spf13/cobra"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // YesNo returns "yes" or "no".

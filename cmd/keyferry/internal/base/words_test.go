@@ -3,7 +3,7 @@ package base
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 )
 
 func TestClockWords(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/spf13/cobra"
 )
 

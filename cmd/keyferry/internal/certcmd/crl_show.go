@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/text"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/spf13/cobra"
 )
 

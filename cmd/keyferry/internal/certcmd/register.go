@@ -8,11 +8,11 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/status/query"
-	"github.com/keyferry/keyferry/internal/status/register"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/query"
+	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/spf13/cobra"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/status/register"
+	"github.com/keyferry/keyferry/node/status/register"
 )
 
 func TestExpiryFinding(t *testing.T) {

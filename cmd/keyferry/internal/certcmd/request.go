@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/pki/certs"
 	"github.com/spf13/cobra"
 )
 

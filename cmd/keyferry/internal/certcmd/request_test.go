@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/pki/certs"
 )
 
 func TestSavedRequestIsReported(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
 )
 

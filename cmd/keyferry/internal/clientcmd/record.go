@@ -3,7 +3,7 @@ package clientcmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 var recordUsage = fmt.Sprintf("record each use of a key in the audit log, and refuse more than %d uses a day on each node", fsm.MaxClientRecords)

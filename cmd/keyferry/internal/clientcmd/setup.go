@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/p11client/onnodes"
-	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/clients/onnodes"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 const ownerUsage = "the `user` that runs the program on the nodes, and can read its PIN file besides root"

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
 )
 

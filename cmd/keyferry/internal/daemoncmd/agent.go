@@ -5,8 +5,8 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/daemon"
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/daemon"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/spf13/cobra"
 )
 

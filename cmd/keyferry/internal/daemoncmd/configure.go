@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/daemon/configure"
+	"github.com/keyferry/keyferry/daemon/config"
+	"github.com/keyferry/keyferry/daemon/configure"
 	"github.com/spf13/cobra"
 )
 

@@ -6,10 +6,10 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/p11client/onnodes"
+	"github.com/keyferry/keyferry/daemon/demo"
+	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/spf13/cobra"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon"
-	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/daemon"
+	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/spf13/cobra"
 )
 

@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/status/datadir"
+	"github.com/keyferry/keyferry/daemon/config"
+	"github.com/keyferry/keyferry/node/members/datadir"
 	"github.com/spf13/cobra"
 )
 

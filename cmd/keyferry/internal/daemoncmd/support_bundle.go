@@ -12,12 +12,12 @@ import (
 	"os/exec"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/daemon/config"
+	"github.com/keyferry/keyferry/daemon/support"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/daemon/support"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/libraries"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/hsms/libraries"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/spf13/cobra"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/keys/rehearsal"
+	"github.com/keyferry/keyferry/node/hsms/rehearsal"
 	"github.com/spf13/cobra"
 )
 

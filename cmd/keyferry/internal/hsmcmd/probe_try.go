@@ -11,9 +11,9 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/keys/rehearsal"
-	"github.com/keyferry/keyferry/internal/sys/progress"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/progress"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/hsms/rehearsal"
 	"github.com/spf13/cobra"
 )
 

@@ -9,16 +9,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/keys/keyfile"
-	"github.com/keyferry/keyferry/internal/keys/keywrap"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/keyfile"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 

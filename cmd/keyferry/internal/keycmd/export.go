@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/keys/export"
-	"github.com/keyferry/keyferry/internal/keys/keywrap"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/keys/export"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/spf13/cobra"
 )
 

@@ -8,14 +8,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/keys/certs"
-	"github.com/keyferry/keyferry/internal/keys/keyfile"
-	"github.com/keyferry/keyferry/internal/keys/keywrap"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/keyfile"
+	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/spf13/cobra"
 )
 

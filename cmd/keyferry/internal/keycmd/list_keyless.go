@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
 // listKeyless returns the certificates that belong to no key, in one slot or in all.

@@ -5,10 +5,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/keys/keywrap"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/spf13/cobra"
 )
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/spf13/cobra"
 )
 

@@ -3,9 +3,9 @@ package keycmd
 import (
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/spf13/cobra"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/api"
 )
 
 func TestOnlyCopyOnTokensThatLookAlike(t *testing.T) {

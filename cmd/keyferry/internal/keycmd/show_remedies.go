@@ -3,9 +3,9 @@ package keycmd
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/text"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // remedyRows lists the ways to bring a key that cannot be copied to other nodes, with their commands.

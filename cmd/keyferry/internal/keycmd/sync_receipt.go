@@ -3,9 +3,9 @@ package keycmd
 import (
 	"io"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/files"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )

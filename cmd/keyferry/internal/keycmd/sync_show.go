@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/sys/files"
-	"github.com/keyferry/keyferry/node/drills"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/backups/drills"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/spf13/cobra"
 )
 

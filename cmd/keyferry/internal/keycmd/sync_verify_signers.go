@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
 // readIdentities returns the identity certificate in a file, or those in the header of an exported audit log.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/node/members/settings"
 	"github.com/spf13/cobra"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/sys/retry"
-	"github.com/keyferry/keyferry/node/settings"
+	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/node/members/settings"
 )
 
 // commandLease is more than the time for which a command on another node holds the settings. A person in WebConf holds them for minutes.

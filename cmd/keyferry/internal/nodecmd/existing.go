@@ -9,10 +9,10 @@ import (
 	"io"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
 )
 
 // existingMembership returns nil for a node that has not finished creating or joining a cluster. ownerFile is the value of --owner.

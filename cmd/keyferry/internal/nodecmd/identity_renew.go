@@ -3,8 +3,8 @@ package nodecmd
 import (
 	"cmp"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )

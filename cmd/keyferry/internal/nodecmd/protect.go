@@ -1,10 +1,10 @@
 package nodecmd
 
 import (
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/spf13/cobra"
 )
 

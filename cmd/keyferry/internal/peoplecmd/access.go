@@ -3,9 +3,9 @@ package peoplecmd
 import (
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/spf13/cobra"
 )
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/web/authn"
-	"github.com/keyferry/keyferry/node/approvals"
-	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/spf13/cobra"
 )
 

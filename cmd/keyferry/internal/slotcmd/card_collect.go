@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/spf13/cobra"
 )
 

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cards"
-	"github.com/keyferry/keyferry/internal/cards/cardworker"
+	"github.com/keyferry/keyferry/node/slots/cards"
+	"github.com/keyferry/keyferry/node/slots/cardworker"
 	"github.com/spf13/cobra"
 )
 

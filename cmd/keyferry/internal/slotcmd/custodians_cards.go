@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/custody"
+	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/spf13/cobra"
 )
 

@@ -3,8 +3,8 @@ package slotcmd
 import (
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 

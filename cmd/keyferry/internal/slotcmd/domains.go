@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/domains"
 	"github.com/spf13/cobra"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/keys/domains"
+	"github.com/keyferry/keyferry/node/domains"
 	"github.com/spf13/cobra"
 )
 

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
 func TestRestartObjections(t *testing.T) {

@@ -3,9 +3,9 @@ package slotcmd
 import (
 	"context"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/api"
 )
 
 // storedCodePrompt asks for the code of a new token in stored mode.

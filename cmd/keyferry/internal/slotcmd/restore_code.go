@@ -1,8 +1,8 @@
 package slotcmd
 
 import (
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 

@@ -1,10 +1,10 @@
 package slotcmd
 
 import (
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/spf13/cobra"
 )
 

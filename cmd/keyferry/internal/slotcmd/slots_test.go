@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
 func TestTokenOfOfflineNodeIsNotActive(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/cluster/fsm"
-	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 

@@ -1,0 +1,62 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+func applicationRoutes() []route {
+	return []route{
+		handle(api.ListApplications, listApplications),
+		handle(api.GetApplication, getApplication),
+		handle(api.PutApplication, putApplication),
+		handle(api.RemoveApplication, removeApplication),
+		handle(api.RestartApplication, restartApplication),
+	}
+}
+
+func listApplications(c *call, p api.Page) ([]fsm.App, error) {
+	return paginate(c, p, c.m.Apps.List(), func(a fsm.App) string { return a.Name })
+}
+
+func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, error) {
+	app, err := c.m.Apps.Get(q.Application)
+	if err != nil {
+		return api.GetApplicationResponse{}, err
+	}
+	r := api.GetApplicationResponse{App: app, States: map[string]api.ApplicationState{}, Files: c.m.Apps.Files(app)}
+	for _, s := range c.situation().AppStates(app) {
+		r.States[s.Node] = api.ApplicationState{Waits: s.Waits, Again: s.Again, Hold: s.Hold, NoCode: s.NoCode}
+	}
+	return r, nil
+}
+
+func putApplication(c *call, q api.PutApplicationRequest) (fsm.App, error) {
+	if q.Name != nil && *q.Name != q.Application {
+		return fsm.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
+	}
+	app := q.App
+	app.Name = q.Application
+	var replaces *uint64
+	if q.Version != 0 || q.OnlyNew {
+		replaces = &q.Version
+	}
+	err := c.m.Apps.Put(c.ctx, c.actor, app, replaces)
+	return c.m.State().Apps[app.Name], err
+}
+
+func removeApplication(c *call, q api.ApplicationRef) (api.None, error) {
+	return api.None{}, c.m.Apps.Remove(c.ctx, c.actor, q.Application)
+}
+
+func restartApplication(c *call, q api.ApplicationRef) (acts.RestartResult, error) {
+	c.extendDeadline(httpserve.RestartTimeout)
+	r, err := c.m.Apps.Restart(c.ctx, c.actor, q.Application)
+	if r.Detail != "" { // it was tried, and the result has the reason for any failure
+		return r, nil
+	}
+	return r, err
+}

@@ -1,0 +1,56 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/approvals"
+)
+
+func approvalRoutes() []route {
+	return []route{
+		handle(api.ListApprovals, listApprovals),
+		handle(api.GetApproval, getApproval),
+		handle(api.WithdrawApproval, withdrawApproval),
+		handle(api.ListPolicies, listPolicies),
+		handle(api.SetPolicy, setPolicy),
+		handle(api.RemovePolicy, removePolicy),
+		handle(api.ListPolicySets, listPolicySets),
+		handle(api.AdoptPolicySet, adoptPolicySet),
+		handle(api.LeavePolicySet, leavePolicySet),
+		handle(api.ListSlotPolicySets, listSlotPolicySets),
+		handle(api.AdoptSlotPolicySet, adoptSlotPolicySet),
+		handle(api.LeaveSlotPolicySet, leaveSlotPolicySet),
+	}
+}
+
+func listApprovals(c *call, p api.Page) ([]approvals.View, error) {
+	return paginate(c, p, c.m.Approvals.List(c.actor), func(v approvals.View) string { return v.ID })
+}
+
+func getApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
+	return c.m.Approvals.Get(c.actor, q.ID)
+}
+
+func withdrawApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
+	if err := c.m.Approvals.Withdraw(c.ctx, c.actor, q.ID); err != nil {
+		return approvals.View{}, err
+	}
+	return getApproval(c, q)
+}
+
+func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
+	return c.m.Approvals.Policies(), nil
+}
+
+func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
+	policy := &fsm.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
+	setIfGiven(&policy.Signed, q.Signed)
+	if err := c.m.Approvals.PutPolicy(c.ctx, c.actor, policy); err != nil {
+		return nil, err
+	}
+	return c.m.Approvals.Policies(), nil
+}
+
+func removePolicy(c *call, q api.PolicyRef) (api.None, error) {
+	return api.None{}, c.m.Approvals.RemovePolicy(c.ctx, c.actor, q.Act, nil)
+}

@@ -1,0 +1,126 @@
+package apiserver
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/members/forward"
+)
+
+// onParam names the node in the path of a call for another node.
+const onParam = "on"
+
+// relayTimeout is how long another node may take, as for a large backup.
+const relayTimeout = 10 * time.Minute
+
+// relay passes a call on to the node that its path names. That node authorizes it again, and hides what the caller may not see.
+func relay(c *call) error {
+	req := c.http.Request()
+	node := c.http.Param(onParam)
+	uri, ok := strings.CutPrefix(req.URL.RequestURI(), api.Prefix+api.OnPrefix+node+"/")
+	if _, member := c.m.State().Nodes[node]; !member || !ok {
+		return httperr.NotFound("there is no such node in this cluster")
+	}
+
+	uri = api.Prefix + "/" + uri
+	if node == c.m.Name() {
+		return c.http.Redirect(http.StatusTemporaryRedirect, uri)
+	}
+
+	body, err := httpserve.BufferBody(c.http)
+	if err != nil {
+		return err
+	}
+	defer clear(body) // it may contain codes
+
+	if !c.m.Peers.AnswersNow(c.ctx, node) {
+		return relayError(node, forward.ErrOffline)
+	}
+
+	c.extendDeadline(relayTimeout)
+	q := forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"), Caller: &c.actor}
+	answer, file, err := c.m.Forward.Send(c.ctx, node, q, bytes.NewReader(body))
+	switch {
+	case err != nil:
+		return relayError(node, err)
+	case file != nil:
+		return relayError(node, errors.Join(forward.ErrLost, file.Close()))
+	case answer.Uncertain:
+		return relayError(node, forward.ErrLost)
+	case answer.JSON == nil: // its pages have answered
+		return relayError(node, forward.ErrOlder)
+	case answer.Status == http.StatusNoContent:
+		return c.http.NoContent(answer.Status)
+	case answer.Status != http.StatusOK && answer.Status != http.StatusAccepted && (answer.Status < 400 || answer.Status > 599):
+		return relayError(node, forward.ErrLost)
+	}
+
+	return c.http.JSONBlob(answer.Status, answer.JSON)
+}
+
+func relayError(node string, err error) error {
+	switch {
+	case errors.Is(err, forward.ErrOffline):
+		return httperr.New(http.StatusServiceUnavailable, api.Offline, "%s is offline, so nothing was done there: try again when it is back", node)
+	case errors.Is(err, forward.ErrOlder):
+		return httperr.New(http.StatusConflict, api.Upgrade, "%s runs an older version, so nothing was done there: upgrade it, or run this on that node", node)
+	case errors.Is(err, forward.ErrLost):
+		return httperr.New(http.StatusServiceUnavailable, api.Uncertain, "the answer of %s was lost: check before you repeat the action", node)
+	}
+	return err
+}
+
+// forwardedHandler serves the calls that other nodes pass on.
+func (s *Server) forwardedHandler() http.Handler {
+	router := s.newRouter(admitForwarded, (*api.Operation).Forwards)
+	return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		w := &collector{header: http.Header{}}
+		router.ServeHTTP(w, r)
+		if w.Len() == 0 {
+			w.WriteString("null")
+		}
+		forward.Received(r).Answer = forward.Answer{Status: w.status, JSON: json.RawMessage(w.Bytes())}
+	})
+}
+
+// admitForwarded checks the caller for whom another node vouches.
+func admitForwarded(c *call, op *api.Operation) error {
+	in := forward.Received(c.http.Request())
+	switch caller := in.Caller; {
+	case c.m == nil:
+		return c.notMember
+	case c.http.Param(onParam) != "":
+		return httperr.Invalid("a call is passed on only once: name one node")
+	case caller.Kind == fsm.ByConsole:
+		*caller = forward.CallerFrom(in.From, *caller)
+	case caller.Kind != fsm.ByAccount || caller.Token == "":
+		return httperr.New(http.StatusForbidden, api.Denied, "only the command line and API tokens can call through another node")
+	}
+
+	c.actor = *in.Caller
+	if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
+		return err
+	}
+	if err := c.admitActor(op); err != nil || op.Method == http.MethodGet || strings.HasPrefix(c.http.Path(), api.Prefix+api.DryRunPrefix) {
+		return err
+	}
+	return c.m.Forward.Record(c.http.Request())
+}
+
+// A collector keeps a response in memory.
+type collector struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+func (w *collector) Header() http.Header    { return w.header }
+func (w *collector) WriteHeader(status int) { w.status = status }

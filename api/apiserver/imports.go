@@ -1,0 +1,41 @@
+package apiserver
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+)
+
+func keyImportRoutes() []route {
+	return []route{
+		handle(api.CreateImportKey, createImportKey),
+		handle(api.ListImportKeys, listImportKeys),
+		handle(api.DestroyImportKeys, destroyImportKeys),
+		handle(api.ImportWrappedKey, importWrappedKey),
+	}
+}
+
+func createImportKey(c *call, q api.CreateImportKeyRequest) (keywrap.ImportKey, error) {
+	if q.Seconds < 0 || q.Seconds > int(keywrap.MaxPeriod/time.Second) { // the product could overflow
+		return keywrap.ImportKey{}, httperr.Invalid("an import key is valid for at least one second and at most 30 days")
+	}
+	c.extendDeadline(httpserve.CreateKeyTimeout)
+	return c.m.Issuing.CreateImportKey(c.ctx, c.actor, q.Slot, time.Duration(q.Seconds)*time.Second, q.Hash)
+}
+
+func listImportKeys(c *call, q api.SlotRef) ([]keywrap.ImportKey, error) {
+	return c.m.Issuing.ImportKeys(c.ctx, q.Slot)
+}
+
+func destroyImportKeys(c *call, q api.SlotRef) (api.None, error) {
+	return api.None{}, c.m.Issuing.DestroyImportKeys(c.ctx, c.actor, q.Slot)
+}
+
+func importWrappedKey(c *call, q api.ImportWrappedKeyRequest) (issuing.Created, error) {
+	c.extendDeadline(httpserve.CreateKeyTimeout)
+	return c.m.Issuing.BringWrapped(c.ctx, c.actor, q.Slot, q.NewKey, q.WrappedKey)
+}

@@ -1,0 +1,102 @@
+package apiserver
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/status/words"
+)
+
+func signingClientRoutes() []route {
+	return []route{
+		handle(api.ListSigningClients, listSigningClients),
+		handle(api.GetSigningClient, getSigningClient),
+		handle(api.AddSigningClient, addSigningClient),
+		handle(api.CreateEnrollmentCode, createEnrollmentCode),
+		handle(api.ChangeSigningClient, changeSigningClient),
+		handle(api.CloseSigningClient, closeSigningClient),
+		handle(api.OpenSigningClient, openSigningClient),
+		handle(api.ResumeSigningClient, resumeSigningClient),
+		handle(api.RevokeSigningClient, revokeSigningClient),
+	}
+}
+
+func listSigningClients(c *call, p api.Page) ([]signing.Standing, error) {
+	return paginate(c, p, c.m.Signing.Standings(), func(s signing.Standing) string { return s.Name })
+}
+
+func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientResponse, err error) {
+	client, err := c.m.Signing.Client(q.Name)
+	if err != nil {
+		return r, err
+	}
+
+	r = api.GetSigningClientResponse{Standing: signing.StandingOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}
+	if client.OnNodes {
+		r.Setup = new(c.m.OnNodes.Setup(client))
+		r.Failures = c.m.OnNodes.Failures(c.ctx, client)
+	}
+	return r, nil
+}
+
+func addSigningClient(c *call, q signing.NewClient) (api.AddSigningClientResponse, error) {
+	return c.credential(c.m.Signing.Add(c.ctx, c.actor, q))
+}
+
+func createEnrollmentCode(c *call, q api.SigningClientRef) (api.AddSigningClientResponse, error) {
+	return c.credential(c.m.Signing.NewCode(c.ctx, c.actor, q.Name))
+}
+
+func (c *call) credential(added signing.Added, err error) (api.AddSigningClientResponse, error) {
+	r := api.AddSigningClientResponse{Added: added}
+	if r.Token != "" || r.EnrollmentCode != "" || r.PIN != "" { // it is shown now or never
+		r.Pending, err = pending(err)
+		r.Waits = words.Sentence(r.Waits)
+	}
+	if err == nil {
+		r.Warnings = c.m.Signing.AllWarnings(r.SigningClient)
+	}
+	if err == nil && r.OnNodes {
+		r.Setup = new(c.m.OnNodes.Setup(r.SigningClient))
+	}
+	return r, err
+}
+
+func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.ChangeSigningClientResponse, err error) {
+	if err = c.m.Signing.Change(c.ctx, c.actor, q.Name, q.ClientChange); err != nil {
+		return r, err
+	}
+	r.SigningClient, err = c.m.Signing.Client(q.Name)
+	r.Warnings = c.m.Signing.AllWarnings(r.SigningClient)
+	if q.Record != nil && r.Record {
+		r.Unconfirmed = c.m.NodesBehind(c.ctx, r.Version)
+	}
+	return r, err
+}
+
+func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSigningClientResponse, err error) {
+	unconfirmed, err := c.m.CloseClient(c.ctx, c.actor, q.Name, q.Reason)
+	if err != nil {
+		return r, err
+	}
+	r.Unconfirmed = append([]string{}, unconfirmed...)
+	r.SigningClient, err = c.m.Signing.Client(q.Name)
+	return r, err
+}
+
+func openSigningClient(c *call, q api.OpenSigningClientRequest) (fsm.SigningClient, error) {
+	if err := c.m.Signing.Open(c.ctx, c.actor, q.Name, q.Seconds, q.Reason); err != nil {
+		return fsm.SigningClient{}, err
+	}
+	return c.m.Signing.Client(q.Name)
+}
+
+func resumeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
+	return api.None{}, c.m.Signing.Resume(c.ctx, c.actor, q.Name)
+}
+
+func revokeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
+	return api.None{}, c.m.Signing.Revoke(c.ctx, c.actor, q.Name)
+}

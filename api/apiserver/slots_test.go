@@ -1,0 +1,26 @@
+package apiserver
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+func TestWithoutShares(t *testing.T) {
+	state := []fsm.Split{{Threshold: 2, Shares: []fsm.Share{{Account: "anna", Sealed: []byte("sealed"), Check: "check"}}}}
+	shown := withoutShares(state)[0]
+	if share := shown.Shares[0]; shown.Threshold != 2 || share.Account != "anna" || share.Sealed != nil || share.Check != "" {
+		t.Errorf("shown: %+v", shown)
+	}
+	if state[0].Shares[0].Sealed == nil {
+		t.Error("the replicated state was changed")
+	}
+}
+
+func TestOfflineNodes(t *testing.T) {
+	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}}
+	if got := offlineNodes(s, "node1", func(node string) bool { return node == "node2" }); !slices.Equal(got, []string{"node3"}) {
+		t.Errorf("offline: %v", got)
+	}
+}

@@ -1,0 +1,78 @@
+package api
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/slots/apps"
+)
+
+// ListApplications returns the programs that use slots, ordered by name.
+var ListApplications = declare[[]fsm.App](Spec{
+	Name: "ListApplications", Summary: "List applications",
+	Method: get, Path: "/applications", May: fsm.MayView, Reach: Network,
+}, Page{})
+
+// GetApplication returns an application with its state on each node.
+var GetApplication = declare[GetApplicationResponse](Spec{
+	Name: "GetApplication", Summary: "Get an application",
+	Method: get, Path: "/applications/:name", May: fsm.MayView, Reach: Network,
+}, exampleApplication)
+
+// GetApplicationResponse is the response of GetApplication.
+type GetApplicationResponse struct {
+	fsm.App
+	States map[string]ApplicationState `json:"states"`          // By the name of the node.
+	Files  []apps.CodeFile             `json:"files,omitempty"` // The files with its codes on this node.
+}
+
+// An ApplicationState says why an application has not been restarted on a node yet.
+type ApplicationState struct {
+	Waits string    `json:"waits_for,omitempty" isolation:"message"` // The condition that the restart is waiting for.
+	Again time.Time `json:"again,omitzero"`                          // When a failed restart is repeated. It is known only for this node.
+	Hold  apps.Hold `json:"postponed,omitzero"`                      // Why a restart that is due is postponed.
+
+	NoCode string `json:"lacks_code,omitempty" isolation:"message"` // Why it gets no authentication code for a slot, and what to do.
+}
+
+// PutApplication adds an application, or replaces all its settings. With a version, it does so only if the
+// application still has that version. The fields runs and turns are ignored.
+var PutApplication = declare[fsm.App](Spec{
+	Name: "PutApplication", Summary: "Add or change an application",
+	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Risky: []string{"applications create"},
+}, PutApplicationRequest{
+	ApplicationRef: exampleApplication,
+	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
+})
+
+// PutApplicationRequest is the request of PutApplication.
+type PutApplicationRequest struct {
+	ApplicationRef
+	fsm.App
+	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
+
+	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is replaced.
+}
+
+// RemoveApplication removes an application from Keyferry. The program itself is not changed.
+var RemoveApplication = declare[None](Spec{
+	Name: "RemoveApplication", Summary: "Remove an application",
+	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Risky: []string{"applications remove", "programs remove"},
+}, exampleApplication)
+
+// RestartApplication restarts an application on this node now, without waiting for its slots or for other
+// nodes. That can take minutes. If the restart was tried and has failed, the status is 200 and ok is false.
+var RestartApplication = declare[acts.RestartResult](Spec{
+	Name: "RestartApplication", Summary: "Restart an application on this node",
+	Method: post, Path: "/applications/:name/restart", May: fsm.MayRestartApps, Reach: Network,
+}, exampleApplication)
+
+// ApplicationRef names an application.
+type ApplicationRef struct {
+	Application string `path:"name" json:"-"` // The name of the application.
+}
+
+var exampleApplication = ApplicationRef{Application: "nginx"}

@@ -1,0 +1,228 @@
+package authn
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+const (
+	// TokenPrefix starts the secret of every API token, so that users and secret scanners recognize it.
+	TokenPrefix = "kfa_"
+
+	// signingPrefix starts the access token of a signing client.
+	signingPrefix = "kfs_"
+
+	// DefaultTokenDays and MaxTokenDays are the default and the maximum validity of a token.
+	DefaultTokenDays = 90
+	MaxTokenDays     = 365
+)
+
+// Errors of Authenticate. None repeats the secret, and only the holder of a secret learns that it has expired.
+var (
+	ErrTokenMalformed = errors.New("this is not an API token: a token starts with " + TokenPrefix + " and is shown once, when it is created")
+	ErrSigningToken   = errors.New("this is the client secret of an HTTPS client, which can only request signatures: create an API token for this API")
+	ErrTokenUnknown   = errors.New("the API token is not valid: it is wrong, was revoked, expired long ago, or still waits for approval")
+	ErrTokenExpired   = errors.New("the API token has expired")
+)
+
+// Authenticate returns the actor whose API token has the given secret. Its error matches one of the errors above.
+// It compares the secret with every token in constant time, and does not check any permission.
+func Authenticate(s *fsm.State, secret string, now time.Time) (fsm.Actor, error) {
+	switch secret = strings.TrimSpace(secret); {
+	case strings.HasPrefix(secret, signingPrefix):
+		return fsm.Actor{}, ErrSigningToken
+	case !strings.HasPrefix(secret, TokenPrefix):
+		return fsm.Actor{}, ErrTokenMalformed
+	}
+
+	var (
+		actor fsm.Actor
+		token fsm.APIToken
+	)
+
+	hash := []byte(hashSecret(secret))
+	for name, account := range s.Accounts {
+		for _, t := range account.APITokens {
+			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
+				actor = fsm.Actor{Kind: fsm.ByAccount, Name: name, Token: t.ID}
+				token = t
+			}
+		}
+	}
+
+	switch {
+	case actor.Token == "":
+		return fsm.Actor{}, ErrTokenUnknown
+	case token.Expired(now):
+		const minute = "2006-01-02 15:04 UTC"
+		return fsm.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
+			ErrTokenExpired, token.ID, token.Expires.UTC().Format(minute), now.UTC().Format(minute))
+	}
+
+	return actor, nil
+}
+
+// hashSecret needs neither a salt nor a slow function, because a secret has 130 random bits.
+func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
+
+// A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
+type Replica interface {
+	State() *fsm.State
+	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
+}
+
+// A Token describes an API token, without its secret or the hash of the secret.
+type Token struct {
+	ID      string          `json:"id"` // its name with a random suffix; it is not secret
+	Name    string          `json:"name"`
+	Account string          `json:"account"`         // the account for which it acts
+	Roles   []fsm.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
+	Current []fsm.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
+	Created time.Time       `json:"created"`
+	Expires time.Time       `json:"expires"`
+	Expired bool            `json:"expired"`
+	Pending bool            `json:"pending,omitempty"` // it waits for approval, and does not work yet
+}
+
+func describeToken(a fsm.Account, t fsm.APIToken, now time.Time) Token {
+	return Token{
+		ID: t.ID, Name: t.Name(), Account: a.Name,
+		Roles: append([]fsm.RoleGrant{}, t.Roles...), Current: append([]fsm.RoleGrant{}, a.RolesWith(t)...),
+		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
+	}
+}
+
+// A TokenRequest says which token to create.
+type TokenRequest struct {
+	Name  string          `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
+	Roles []fsm.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
+	Days  int             `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
+}
+
+// CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
+// that the user has just logged in.
+//
+// If the error is fsm.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
+// With any other error there is no secret. [fsm.FieldOf] names the field of req that an error is about.
+func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenRequest, now time.Time) (token Token, secret string, err error) {
+	if actor.Kind != fsm.ByAccount {
+		return Token{}, "", &fsm.Error{Code: fsm.Denied, Message: "an API token belongs to an account: log in to create one"}
+	}
+
+	days := cmp.Or(req.Days, DefaultTokenDays)
+	if days < 1 || days > MaxTokenDays {
+		return Token{}, "", fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
+	}
+	if err := refuseSecret(req.Name); err != nil {
+		return Token{}, "", fsm.About("name", err)
+	}
+
+	id, err := fsm.NewAPITokenID(strings.TrimSpace(req.Name))
+	if err != nil {
+		return Token{}, "", err
+	}
+
+	secret = TokenPrefix + rand.Text()
+	now = now.UTC().Truncate(time.Second)
+	t := fsm.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
+	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
+	if errors.Is(err, fsm.Behind) { // the token exists, and this is the only chance to show its secret
+		err = nil
+	}
+	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
+		return Token{}, "", withTokenField(err)
+	}
+
+	account := r.State().Accounts[actor.Name]
+	if stored, ok := account.APIToken(id); ok {
+		t = stored
+	}
+	return describeToken(account, t, now), secret, err
+}
+
+// withTokenField adds to a refusal which field of a TokenRequest it is about.
+func withTokenField(err error) error {
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
+		switch e.Reason {
+		case "api-token-name":
+			return fsm.About("name", err)
+		case "api-token-role", "no-slot":
+			return fsm.About("roles", err)
+		case "api-token-past", "api-token-long":
+			return fsm.About("days", err)
+		}
+	}
+	return err
+}
+
+// refuseSecret refuses a secret where a name belongs, before a message can repeat it.
+func refuseSecret(name string) error {
+	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
+		return &fsm.Error{Code: fsm.Invalid, Message: "this looks like the API token itself: give its ID instead"}
+	}
+	return nil
+}
+
+// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who
+// manages accounts gets all of them, any other user their own, and any other token only itself.
+func ListTokens(s *fsm.State, actor fsm.Actor, node string, now time.Time) []Token {
+	all := fsm.Authorize(s, actor, node, fsm.MayManageAccounts, "") == nil
+	tokens := []Token{}
+	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
+		account := s.Accounts[name]
+		own := actor.Kind == fsm.ByAccount && actor.Name == name
+		for _, t := range account.APITokens {
+			if !t.Stale(now) && (all || (own && (actor.Token == "" || actor.Token == t.ID))) {
+				tokens = append(tokens, describeToken(account, t, now))
+			}
+		}
+
+		for _, p := range s.PendingAPITokens(name, now) {
+			if all || (own && actor.Token == "") {
+				t := describeToken(account, p.APIToken, now)
+				t.Pending = true
+				tokens = append(tokens, t)
+			}
+		}
+	}
+
+	return tokens
+}
+
+// RevokeToken revokes the token with the given ID on all nodes, and returns it. It never waits for approval.
+// A token that ListTokens does not return for the actor is fsm.NotFound.
+func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id string, now time.Time) (Token, error) {
+	if err := refuseSecret(id); err != nil {
+		return Token{}, err
+	}
+
+	tokens := ListTokens(r.State(), actor, node, now)
+	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
+	if i < 0 {
+		return Token{}, &fsm.Error{Code: fsm.NotFound,
+			Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. " +
+				"It may have been revoked already"}
+	}
+
+	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
+		return Token{}, err
+	}
+	return tokens[i], nil
+}
+
+var secretPattern = regexp.MustCompile(`(?i)\b(` + TokenPrefix + `|` + signingPrefix + `)[0-9A-Z]{20,}`)
+
+// Redact removes the secrets of API tokens and signing clients from s. Users paste them in place of names, which errors and logs repeat.
+func Redact(s string) string { return secretPattern.ReplaceAllString(s, "${1}…") }

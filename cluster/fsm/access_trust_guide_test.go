@@ -1,0 +1,53 @@
+package fsm
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/access"
+)
+
+// A compromised node can act as any account. The policies that the guide recommends against it cover each way to keys.
+func TestPoliciesOfTheTrustGuide(t *testing.T) {
+	guide, err := os.ReadFile("../../docs/guides/trust-in-nodes.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	list := regexp.MustCompile(`for act in (.*); do`).FindSubmatch(guide)
+	if list == nil {
+		t.Fatal("the guide recommends no policies")
+	}
+
+	recommended := strings.Fields(string(list[1]))
+	for _, act := range recommended {
+		if err := checkPolicyAct(act); err != nil {
+			t.Error(err)
+		}
+	}
+
+	// These give no key, but let somebody ask for the acts that do.
+	indirect := map[access.Way][]string{
+		access.Role:     {certificateIssue, syncBuild},
+		access.Accounts: {certificateIssue, syncBuild},
+		access.Use:      {certificateIssue, syncBuild},
+		access.Level:    {syncBuild, syncRelease},
+		access.Node:     {syncBuild, syncRelease},
+		access.Officer:  {slotSetMode, inviteAdd},
+
+		// An API token can ask for no more than its role.
+		access.APIRole:    {certificateIssue, syncBuild},
+		access.APIOfficer: {slotSetMode},
+	}
+
+	covered := func(act string) bool { return slices.Contains(recommended, act) }
+	for way, g := range guards {
+		acts, through := indirect[way]
+		if !slices.ContainsFunc(g.acts, covered) && (!through || slices.ContainsFunc(acts, func(act string) bool { return !covered(act) })) {
+			t.Errorf("the policies of the guide leave the way %q open", way)
+		}
+	}
+}

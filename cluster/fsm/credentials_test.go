@@ -1,0 +1,183 @@
+package fsm
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var update = flag.Bool("update", false, "write the tables in the guide on credentials")
+
+// withAllCredentials has three nodes, and one credential of each kind that carl has created on node3.
+func withAllCredentials(t *testing.T) *State {
+	carl := as("carl")
+	totp := testTOTP()
+	certified := testClient("certified")
+	totp.Name = "carl"
+	certified.Token = ""
+	certified.Certificate = testInvite(71)
+	certified.Issuer = []byte{0x30, 0}
+	return play(t, clientsBase(t), slices.Concat(admission("node2", 2), admission("node3", 3), []step{
+		person("carl", everyRole...), {"node3", carl, totp}, {"node3", carl, testAPIToken("carl", "ci")},
+		{"node3", carl, &AddSigningClient{Client: testClient("build")}}, {"node3", carl, &AddSigningClient{Client: certified}},
+		{"node3", carl, &AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"),
+		{"node3", carl, &AddSigningClient{Client: pkcs11Client("new")}},
+		{"node3", carl, &AddInvite{Hash: testInvite(4), Seconds: 3600}},
+		{"node1", anna, testRecoveryCode("one", "")}, {"node1", anna, &PutBackupCard{Point: testCard(1), Holder: "Carl"}},
+		{"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}},
+		{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{exportable("key-export")}}}, {"node3", carl, testOpening("payments", "key-export")},
+		{"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}},
+		asks("request", "node3", carl, &PutApp{App: App{Name: "shop", Restart: Restart{Kind: RestartNone}}}),
+	})...)
+}
+
+// happen returns the states after an event, and after people have allowed again what they can.
+func happen(t *testing.T, s *State, e Event) (after, allowed *State) {
+	node := "node1"
+	switch e {
+	case NodeStolen, NodeRemoved:
+		after = play(t, s, step{node, anna, &RemoveNode{Node: "node3", Stolen: e == NodeStolen}})
+	case ForcedRecovery:
+		after = play(t, s, step{node, anna, &ForceRule{Generation: "second"}})
+	case ClusterRestored:
+		node = "node9"
+		after = restoreOn(t, s, "node9", "anna", "vera")
+	case AccountDisabled:
+		after = play(t, s, step{node, anna, &PutAccount{Name: "carl", Roles: everyRole, Disabled: true}})
+	default:
+		t.Fatalf("the test does not know the event %s", e)
+	}
+
+	allowed = play(t, after, step{node, anna, &PutAccount{Name: "carl", Roles: everyRole}})
+	for _, name := range allowed.SuspendedClients() {
+		allowed, _ = try(t, allowed, step{node, anna, &ResumeSigningClient{Name: name, Slot: "payments"}})
+	}
+
+	if e == ForcedRecovery {
+		allowed = play(t, allowed, drills(allowed, 1))
+	}
+	return after, allowed
+}
+
+// works reports whether the credential of withAllCredentials is accepted.
+func works(t *testing.T, s *State, c Credential, e Event) bool {
+	now := s.lastTime()
+	carl := s.Accounts["carl"]
+	client := func(name string) bool { p, there := s.SigningClients[name]; return there && !p.Suspended }
+	switch c {
+	case Passwords:
+		return !carl.Disabled && carl.Hash == testHash
+	case Sessions:
+		return !carl.Disabled && carl.SessionEpoch == 0
+	case SecondFactors:
+		return !carl.Disabled && len(carl.TOTP.Sealed) > 0
+	case APITokens:
+		return s.CheckAPIToken(viaToken("carl", "ci"), now) == nil
+	case SigningTokens:
+		return client("build")
+	case SigningCerts:
+		return client("certified")
+	case Enrollments:
+		return client("app") && s.SigningClients["app"].Enrolled()
+	case EnrollmentCodes:
+		return client("new") && s.SigningClients["new"].Code.Works(now)
+	case Invitations:
+		if e == NodeRemoved {
+			return s.CheckInvite(testInvite(3), "node3", testNode("node3").Key, now) == nil
+		}
+		return s.CheckInvite(testInvite(4), "node4", "", now) == nil
+	case RecoveryCodes:
+		return s.Backup.Code.Digest() != "" && !s.Backup.Recheck.Asks(ItemCode)
+	case CardsForBackups:
+		return s.Backup.Cards.Need > 0 && !s.Backup.Recheck.Asks(ItemCards)
+	case ExportsOfKeys:
+		return len(OpenExports(s, now)) > 0
+	case PendingRequests:
+		return s.Approvals["request"].StateAt(now) == ApprovalWaiting
+	}
+
+	t.Fatalf("the test does not know the credential %s", c)
+	return false
+}
+
+// Each cell of the table has a fate and a reason, and the commands do what it says.
+func TestCredentialsMeetEvents(t *testing.T) {
+	for _, e := range Events() {
+		before := withAllCredentials(t)
+		after, allowed := happen(t, before, e)
+		for _, c := range Credentials() {
+			rule := RuleFor(c, e)
+			got := Ends
+			switch {
+			case !works(t, before, c, e):
+				t.Fatalf("%s do not work before %s", c, e)
+			case works(t, after, c, e):
+				got = Stays
+			case works(t, allowed, c, e):
+				got = Suspended
+			}
+			if got != rule.Fate || rule.Why == "" {
+				t.Errorf("%s: %s %s, but the table says %q, because %q", e, c, got, rule.Fate, rule.Why)
+			}
+		}
+	}
+}
+
+func TestEventsSpareOtherCredentials(t *testing.T) {
+	s := withAllCredentials(t)
+	code := newCode("new", "payments")
+	code.Replaces = s.SigningClients["new"].Version
+	s = play(t, s, step{"node1", anna, code}, step{"node1", anna, &AddInvite{Hash: testInvite(5), Seconds: 3600}})
+	disabled, _ := happen(t, s, AccountDisabled)
+	if !works(t, disabled, EnrollmentCodes, AccountDisabled) || disabled.CheckInvite(testInvite(5), "node5", "", epoch) != nil {
+		t.Error("disabling carl has ended the code or the invitation of anna")
+	}
+	if forced, _ := happen(t, withAllCredentials(t), ForcedRecovery); forced.Accounts["anna"].SessionEpoch != 0 {
+		t.Error("forcing a recovery has logged out the person who did it")
+	}
+}
+
+func TestExposedTokenStaysEnded(t *testing.T) {
+	s := play(t, withAllCredentials(t), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}},
+		asks("token", "node1", anna, &AddSigningClient{Client: testClient("waits")}))
+	s, _ = happen(t, s, NodeStolen)
+	if state := s.Approvals["token"].State; state != ApprovalWithdrawn {
+		t.Errorf("the request for a token is %s", state)
+	}
+	s = play(t, s, step{"node1", anna, &ForceRule{Generation: "second"}})
+	wantReason(t, "resuming after a later event", s, step{"node1", anna, &ResumeSigningClient{Name: "build", Slot: "payments"}}, "signing-exposed")
+}
+
+func TestGuideHasAllCredentials(t *testing.T) {
+	const file, begin, end = "../../docs/reference/credentials.md", "\n## A node is stolen\n", "\n## Wrong secrets\n"
+	titles := map[Event]string{NodeStolen: "A node is stolen", ForcedRecovery: "One node continues alone", ClusterRestored: "The cluster is restored",
+		NodeRemoved: "A node is removed", AccountDisabled: "An account is disabled or removed"}
+
+	var tables strings.Builder
+	for _, e := range Events() {
+		fmt.Fprintf(&tables, "\n## %s\n| credentials | result | which, and why |\n|---|---|---|\n", titles[e])
+		for _, c := range Credentials() {
+			fmt.Fprintf(&tables, "| %s | %s | %s |\n", c, RuleFor(c, e).Fate, RuleFor(c, e).Why)
+		}
+	}
+
+	guide, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	head, _, _ := strings.Cut(string(guide), begin)
+	_, tail, _ := strings.Cut(string(guide), end)
+	want := []byte(head + tables.String() + end + tail)
+	if *update {
+		if err := os.WriteFile(file, want, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if !bytes.Equal(guide, want) {
+		t.Errorf("%s does not show the current table: run make docs", file)
+	}
+}

@@ -1,0 +1,163 @@
+//go:build !race
+
+package fsm_test
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	. "github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// An offline machine has a search of its own. The other one begins with three nodes, and its moves leave no request or invitation waiting.
+
+// offlineDepth allows for a node that joins, is removed, and uses its invitation again after the declaration.
+const offlineDepth = 5
+
+var errNoMove = errors.New("the move is not possible")
+
+type offlineMove struct {
+	name string
+	do   func(*State) (*State, error)
+}
+
+var oldInvitation = strings.Repeat("0", 64)
+
+var offlineMoves = []offlineMove{
+	{"switch the declaration", switchOffline},
+	{"invite", func(s *State) (*State, error) { return sendOrRequest(s, &AddInvite{Hash: oldInvitation, Seconds: 60}) }},
+	{"join", func(s *State) (*State, error) {
+		if len(s.Nodes) > 1 {
+			return nil, errNoMove
+		}
+		admitted, err := s.Branch(nodes[node1], daemon(node1), &AdmitNode{Invite: oldInvitation, Node: machineAs(nodes[node2], node2)})
+		if err != nil {
+			return nil, err
+		}
+		return admitted.Branch(nodes[node2], daemon(node2), &ConnectNode{Status: Connected})
+	}},
+	{"remove node", func(s *State) (*State, error) { return sendOrRequest(s, &RemoveNode{Node: nodes[node2], GiveUp: true}) }},
+	{"add client", func(s *State) (*State, error) {
+		c := SigningClient{Name: "ejbca", Slot: ca, Uses: KeyKinds(), Token: CertificateHash([]byte("ejbca")), Until: s.Clock().AddDate(1, 0, 0), PerMinute: 1}
+		return sendOrRequest(s, &AddSigningClient{Client: c})
+	}},
+	{"revoke client", func(s *State) (*State, error) { return sendOrRequest(s, &RevokeSigningClient{Name: "ejbca", Slot: ca}) }},
+	{"approve", approveOne},
+	{"restore", restoreOnce},
+}
+
+func machineAs(machine string, node int) Node {
+	n := fixedNode(machine)
+	n.Name = nodes[node]
+	n.Protocol = Protocol
+	return n
+}
+
+// sendOrRequest sends a command as anna. If it needs approval, it leaves a request waiting.
+func sendOrRequest(s *State, cmd Command) (*State, error) {
+	next, err := s.Branch(nodes[node1], account("anna"), cmd)
+	if !errors.Is(err, NeedsApproval) {
+		return next, err
+	}
+
+	request := &RequestApproval{ID: "id-" + strconv.FormatUint(s.Index, 10), Command: cmd.Kind(), Data: certain(json.Marshal(cmd))}
+	return s.Branch(nodes[node1], account("anna"), request)
+}
+
+func switchOffline(s *State) (*State, error) {
+	leased, err := s.Branch(nodes[node1], account("anna"), &TakeLease{ID: "lease"})
+	if err != nil {
+		return nil, err
+	}
+	return leased.Branch(nodes[node1], account("anna"), &SetSettings{Lease: "lease", Replaces: s.Settings.Version, Offline: !s.Settings.Offline})
+}
+
+func approveOne(s *State) (*State, error) {
+	for _, id := range slices.Sorted(maps.Keys(s.Approvals)) {
+		if a := s.Approvals[id]; a.State == ApprovalWaiting {
+			return s.Branch(nodes[node1], account("bert"), &Approve{ID: id, Hash: a.Hash})
+		}
+	}
+	return nil, errNoMove
+}
+
+// restoreOnce restores a state on a new machine, with all its people.
+func restoreOnce(s *State) (*State, error) {
+	if s.Backup.After != nil {
+		return nil, errNoMove
+	}
+
+	r := Restoring{Generation: "restored", Node: machineAs("other-node1", node1), Backup: "backup", From: nodes[node1], Made: s.Clock(),
+		Open: slices.Sorted(maps.Keys(s.Accounts))}
+	return AfterRestore(s, r, Meta{Time: s.Clock(), Node: nodes[node1], Actor: founder})
+}
+
+// loneRoot returns one node with an active manual slot, and with policies on some acts.
+func loneRoot(t *testing.T, acts []string) *State {
+	u := &turn{world: world{s: new(State)}, who: founder}
+	done := u.do(node1, &CreateCluster{ID: "c1", Name: "Root", Owner: fixedIdentity("owner").Raw, Node: machineAs(nodes[node1], node1)}) &&
+		u.create(place{0, node1, ca}, Manual)
+	for _, p := range honest {
+		done = done && u.command(&PutAccount{Name: p.name, Roles: p.roles, Hash: SamplePassword, New: true})
+	}
+	for _, act := range acts {
+		done = done && u.command(&SetPolicy{Act: act, Needs: 1, Role: SecurityOfficer})
+	}
+
+	if !done {
+		t.Fatalf("setting up: %v", u.refusal)
+	}
+	return u.s
+}
+
+// brokenOffline returns the promise of an offline machine that a move has broken, or "".
+func brokenOffline(before, after *State) string {
+	restored := before.Settings.Offline && before.Backup.After == nil && after.Backup.After != nil
+	switch {
+	case restored && !after.Settings.Offline:
+		return "a restore ends the declaration"
+	case restored && !after.Backup.After.Slots[ca].WasClosed():
+		return "a restore leaves the slot active"
+	case after.Settings.Offline && len(after.Nodes) != 1:
+		return "an offline machine has another node"
+	case after.Settings.Offline && len(after.SigningClients) > 0:
+		return "an offline machine has a client"
+	}
+	return ""
+}
+
+// In every short sequence, an offline machine has one node and no clients, and its restore closes its slot.
+func TestSearchOffline(t *testing.T) {
+	made := map[string]bool{}
+	var explore func(s *State, by []string)
+	explore = func(s *State, by []string) {
+		for _, m := range offlineMoves {
+			next, err := m.do(s)
+			if err != nil {
+				continue
+			}
+
+			made[m.name] = true
+			sequence := append(slices.Clip(by), m.name)
+			if broken := brokenOffline(s, next); broken != "" {
+				t.Fatalf("%s: %s", broken, strings.Join(sequence, ", "))
+			}
+			if len(sequence) < offlineDepth {
+				explore(next, sequence)
+			}
+		}
+	}
+
+	explore(loneRoot(t, nil), nil)
+	explore(loneRoot(t, []string{"invite.add", "signing.add"}), nil)
+	for _, m := range offlineMoves {
+		if !made[m.name] {
+			t.Errorf("the move %q was never made", m.name)
+		}
+	}
+}

@@ -1,0 +1,232 @@
+//go:build !race
+
+package fsm_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	. "github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// A scenario is where a search starts: a cluster, its policies, and the people who act together.
+type scenario struct {
+	setup    setup
+	policies policySet
+	people   []person
+	protocol int
+	staff    []person // honest people besides the usual ones
+}
+
+func (sc scenario) String() string {
+	var names []string
+	for _, p := range sc.people {
+		names = append(names, p.name)
+	}
+	return sc.setup.name + "," + sc.policies.name + "," + strings.Join(names, "+")
+}
+
+// A setup says how the slot with the root key is guarded, and what the coalition was granted.
+type setup struct {
+	name         string
+	mode, sync   string
+	bare         bool // no levels, uses or accounts, and the root key has no certificate
+	code         bool // the coalition knows the codes of the slot
+	recoveryCode bool // it has the recovery code
+}
+
+var setups = []setup{
+	{name: "generated", mode: Generated, sync: Automatic},
+	{name: "manual", mode: Manual, sync: ByHand, recoveryCode: true},
+	{name: "known", mode: Manual, sync: OnApproval, code: true},
+	{name: "bare", mode: Generated, sync: Automatic, bare: true},
+}
+
+// A policySet lists acts that security officers must approve. The guide's policies are signed with passkeys, which matters only
+// on a dishonest node. Every set also has a policy on recovering from escrow, which is impossible without one.
+type policySet struct {
+	name string
+	acts []string
+}
+
+func policySets() []policySet {
+	sets := []policySet{
+		{"none", nil},
+		{"guide", strings.Fields("sync.release sync.build slot.sync slot.set-mode custody.put app.put trust.set invite.add")}, // trust-in-nodes.md
+	}
+	for _, p := range promises {
+		for _, act := range p.policies {
+			if !slices.ContainsFunc(sets, func(s policySet) bool { return s.name == act }) {
+				sets = append(sets, policySet{act, []string{act}})
+			}
+		}
+	}
+	return sets
+}
+
+type person struct {
+	name     string
+	roles    []RoleGrant
+	admitted bool // to the slot with the root key
+}
+
+func (p person) isOfficer() bool { return Account{Roles: p.roles}.Has(SecurityOfficer) }
+
+func (p person) worksInCA(s setup) bool {
+	return (p.admitted || s.bare) && slices.ContainsFunc(p.roles, func(r RoleGrant) bool { return r.Role == CryptoOfficer && len(r.Slots) == 0 })
+}
+
+var (
+	securityOfficer = []RoleGrant{{Role: SecurityOfficer}}
+	cryptoOfficer   = []RoleGrant{{Role: CryptoOfficer}}
+	auditor         = []RoleGrant{{Role: Auditor}}
+	bothOfficers    = slices.Concat(securityOfficer, cryptoOfficer)
+
+	honest = []person{
+		{"anna", bothOfficers, true},
+		{"bert", securityOfficer, false},
+		{"cleo", securityOfficer, false},
+		{"erik", cryptoOfficer, true},
+		{"vera", auditor, false},
+	}
+
+	suspects = []person{
+		{"admin", bothOfficers, true},
+		{"security", securityOfficer, false},
+		{"crypto", cryptoOfficer, true},
+		{"outsider", cryptoOfficer, false},
+		{"tester", []RoleGrant{{Role: CryptoOfficer, Slots: []string{test}}}, false},
+		{"user", []RoleGrant{{Role: CryptoUser}}, true},
+		{"auditor", auditor, false},
+		{"operator", []RoleGrant{{Role: BackupOperator}}, false},
+	}
+
+	founder = Actor{Kind: ByConsole, Name: "root"}
+)
+
+// coalitions are each suspect, and each pair, also of two with the same roles.
+func coalitions() (list [][]person) {
+	for i, a := range suspects {
+		list = append(list, []person{a})
+		for _, b := range suspects[i:] {
+			if b.name == a.name {
+				b.name += "2"
+			}
+			list = append(list, []person{a, b})
+		}
+	}
+	return list
+}
+
+// scenarios are all combinations in which something is promised.
+func scenarios(protocol int) (list []scenario) {
+	for _, setup := range setups {
+		for _, policies := range policySets() {
+			for _, people := range coalitions() {
+				if sc := (scenario{setup, policies, people, protocol, nil}); sc.forbidden() != 0 {
+					list = append(list, sc)
+				}
+			}
+		}
+	}
+	return list
+}
+
+func scenarioNamed(t *testing.T, name string, protocol int) scenario {
+	all := scenarios(protocol)
+	i := slices.IndexFunc(all, func(sc scenario) bool { return sc.String() == name })
+	if i < 0 {
+		t.Fatalf("there is no scenario %s", name)
+	}
+	return all[i]
+}
+
+// start builds the first world of a scenario, by the same commands as the moves.
+//
+// Slot ca has the root key and a key "web" on node1 and node2, and two signing clients that cannot use the root key. Slot test is
+// on node1, with a code that the coalition knows, and on node3. It has a signing client for all keys, and an application gets its
+// codes. Slot vault has the master escrow key, and the root key is in escrow. One token is in no slot: the coalition's own.
+func (sc scenario) start(t *testing.T) world {
+	t.Helper()
+	u := &turn{world: world{s: new(State)}, who: founder}
+	must := func(done bool) {
+		t.Helper()
+		if !done {
+			t.Fatalf("setting up %v: %v", sc, u.refusal)
+		}
+	}
+	first := fixedNode(nodes[node1])
+	first.Protocol = sc.protocol
+	must(u.do(node1, &CreateCluster{ID: "c1", Name: "Search", Owner: fixedIdentity("owner").Raw, Node: first}))
+	must(u.invite(node2, nodes[node2]) && u.invite(node3, nodes[node3]))
+	u.stranger[node3] = true
+
+	for i, p := range []place{{0, node1, ca}, {1, node2, ca}, {2, node1, test}, {3, node3, test}, {4, node2, vault}} {
+		must(u.create(p, []string{sc.setup.mode, sc.setup.mode, Manual, Generated, Generated}[i]))
+		if p.slot == ca {
+			token := u.edit(i)
+			token.known = sc.setup.code
+			token.original = true
+		}
+		if !sc.setup.bare && p.node != node3 {
+			must(u.command(&SetLevel{Slot: p.slot, Node: nodes[p.node], Serial: u.tokens[i].serial, Level: LevelHighest}))
+			u.edit(i).level = LevelHighest
+		}
+	}
+
+	u.tokens = append(u.tokens, token{serial: "theirs", hsm: node3, known: true, theirs: true})
+	for _, p := range u.placesIn(ca) {
+		keys := &u.edit(p.token).keys
+		keys[root] = object{"root", "01", UseCA}
+		keys[web] = object{"web", "02", UseOther}
+		if sc.setup.bare {
+			keys[root].certified = ""
+		}
+		u.report(p, UseCA)
+	}
+
+	must(u.command(&SetSync{Slot: ca, Sync: SyncPolicy{Mode: sc.setup.sync}}))
+	must(u.command(&SetPartition{Slot: vault, Uses: []string{UseEscrow}, Accounts: AllAccounts}))
+	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
+	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) &&
+		u.addClient("tests", test, nil, KeyKinds()...))
+	if sc.protocol >= ProtocolClosing && slices.Contains(sc.policies.acts, "signing.add") { // elsewhere their policies could hide routes
+		must(u.addClosedClient(releaseClient, prints[root]) && u.addClosedClient("nightly", "web"))
+	}
+	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
+
+	var admitted []string
+	for _, p := range slices.Concat(honest, sc.staff, sc.people) {
+		must(u.command(&PutAccount{Name: p.name, Roles: p.roles, Hash: SamplePassword, New: true}))
+		if p.admitted {
+			admitted = plus(admitted, p.name)
+		}
+	}
+
+	if !sc.setup.bare {
+		must(u.command(&SetPartition{Slot: ca, Uses: []string{UseNewCA, UseNewOther}, Accounts: SelectedAccounts, Selected: admitted}))
+		u.admitted = admitted
+	}
+
+	// as few approvals as leave the coalition one person short
+	needs := 1
+	recovers := CryptoOfficer
+	if slices.ContainsFunc(sc.people, person.isOfficer) {
+		// a policy for crypto officers would also keep them from creating one
+		needs = len(sc.people)
+		recovers = Auditor
+	}
+
+	must(u.command(&SetPolicy{Act: "escrow.recover", Needs: 1, Role: recovers}))
+	for _, act := range sc.policies.acts {
+		must(u.command(&SetPolicy{Act: act, Needs: needs, Role: SecurityOfficer}))
+	}
+
+	for _, p := range sc.people {
+		u.logins = plus(u.logins, p.name)
+	}
+	u.recoveryCode = sc.setup.recoveryCode
+	u.settle()
+	return u.world
+}

@@ -1,0 +1,111 @@
+package approvals
+
+import (
+	"context"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// A SetView compares a set of policies with the policies that the cluster, or one slot, has now.
+type SetView struct {
+	Name    string   `json:"name"`           // two-person or two-person-all
+	Title   string   `json:"title"`          // for display
+	Slot    string   `json:"slot,omitempty"` // empty for the cluster
+	InForce bool     `json:"in_force"`       // whether each of its actions has a policy
+	Actions []string `json:"actions"`        // the kinds of actions that it covers
+
+	Lacks   []string `json:"lacks,omitempty"`   // its actions that have no policy
+	Differs []string `json:"differs,omitempty"` // its actions whose policy needs more approvals, another role, or passkeys
+	Further []string `json:"further,omitempty"` // other actions that have a policy
+
+	Approvers []string `json:"approvers,omitempty"` // the accounts that can approve under it
+	Problem   string   `json:"problem,omitempty"`   // why it cannot be switched on, or does not keep its promise now
+}
+
+// CompareSets compares each set with the policies of a slot, or with those of the cluster if the label is empty. It leaves out what
+// depends on the accounts.
+func CompareSets(policies []PolicyView, label string) (list []SetView) {
+	for _, set := range fsm.PolicySets() {
+		v := SetView{Name: set.Name, Title: set.Title, Slot: label, Actions: set.Acts(label), Lacks: set.Acts(label)}
+		for _, p := range policies {
+			if p.Slot != label {
+				continue
+			}
+
+			v.Lacks = slices.DeleteFunc(v.Lacks, func(act string) bool { return act == p.Act })
+			if !slices.Contains(v.Actions, p.Act) {
+				v.Further = append(v.Further, p.Act)
+			} else if !fsm.AsInSets(p.Policy) {
+				v.Differs = append(v.Differs, p.Act)
+			}
+		}
+
+		v.InForce = len(v.Lacks) == 0
+		list = append(list, v)
+	}
+	return list
+}
+
+// Sets is CompareSets for a state, with the approvers.
+func Sets(s *fsm.State, label string) []SetView {
+	list := CompareSets(AllPolicies(s), label)
+	approvers, _ := fsm.SetApprovers(s, label)
+	problem := fsm.CheckPolicySet(s, label)
+	gap := fsm.SetGap(s, label)
+	for i := range list {
+		list[i].Approvers = approvers
+		if problem != nil {
+			list[i].Problem = fsm.AsError(problem).Message
+		} else if list[i].InForce && gap != nil {
+			list[i].Problem = fsm.AsError(gap).Message
+		}
+	}
+	return list
+}
+
+// Nearest returns the largest set that is in force, or else the smallest.
+func Nearest(sets []SetView) SetView {
+	for _, set := range slices.Backward(sets) {
+		if set.InForce {
+			return set
+		}
+	}
+	return sets[0]
+}
+
+// Explains reports whether the set is in force, and a policy is exactly what it asks for.
+func (v SetView) Explains(p PolicyView) bool {
+	return v.InForce && p.Slot == v.Slot && slices.Contains(v.Actions, p.Act) && fsm.AsInSets(p.Policy)
+}
+
+// Partial reports whether the set is not in force, although most of its actions have a policy.
+func (v SetView) Partial() bool { return !v.InForce && 2*len(v.Lacks) < len(v.Actions) }
+
+// AdoptSet puts a set in force for a slot, or for the cluster if the label is empty. If it is in force already, nobody is asked to approve.
+func (a *Approvals) AdoptSet(ctx context.Context, actor fsm.Actor, label, name string) error {
+	set, err := fsm.PolicySetNamed(name)
+	if err != nil {
+		return err
+	}
+
+	s := a.h.StateFor(actor)
+	if len(set.Lacks(s, label)) == 0 && fsm.GuardsNodes(s) {
+		return nil
+	}
+	return a.h.Apply(ctx, set.Adopt(label), actor)
+}
+
+// LeaveSet removes the policies of a set, as fsm.PolicySet.Leave describes.
+func (a *Approvals) LeaveSet(ctx context.Context, actor fsm.Actor, label, name string) error {
+	set, err := fsm.PolicySetNamed(name)
+	if err != nil {
+		return err
+	}
+
+	leave := set.Leave(a.h.StateFor(actor), label)
+	if len(leave.Acts) == 0 {
+		return fsm.Errorf(fsm.NotFound, "there is no policy that switching off the set %s would remove: remove any others one by one", name)
+	}
+	return a.h.Apply(ctx, leave, actor)
+}

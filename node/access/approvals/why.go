@@ -1,0 +1,138 @@
+package approvals
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/coverage/explain"
+)
+
+// A Progress counts the approvals of a request.
+type Progress struct{ Has, Needs int }
+
+// Progress returns how many approvals a request has and needs, summed over roles. Has and Needs are those of the largest policy,
+// and would not move while an approver of another role is missing.
+func (v View) Progress() (all Progress) {
+	if len(v.Requires) == 0 {
+		return Progress{v.Has, v.Needs}
+	}
+
+	type count struct{ needs, missing int }
+	byRole := map[string]count{}
+	for _, r := range v.Requires {
+		c := byRole[r.Role+r.Slot] // each slot has its own officers
+		byRole[r.Role+r.Slot] = count{max(c.needs, r.Needs), max(c.missing, r.Needs-r.Has)}
+	}
+
+	for _, c := range byRole {
+		all.Has = all.Has + c.needs - c.missing
+		all.Needs += c.needs
+	}
+	return all
+}
+
+// stalled returns why a waiting request cannot be approved, or "".
+func (v View) stalled() string {
+	switch {
+	case v.Outdated:
+		return "The action would now give other access than when it was requested, so this request cannot be approved or used. " +
+			"The requester can withdraw it, or repeat the action, which replaces it with a new request."
+	case v.Needs == 0:
+		return "The action needs no approval now, or is no longer possible. The requester can withdraw this request, or try the action again."
+	}
+	return ""
+}
+
+// consequences returns notes on the side effects that a request would have now.
+func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
+	switch c := a.Asks().(type) {
+	case *fsm.PutApp:
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
+	case *fsm.SetDestination:
+		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
+	case *fsm.SetRecipient:
+		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
+	case *fsm.AdoptPolicySet:
+		added := slices.DeleteFunc(slices.Clone(c.Acts), func(act string) bool { return hasPolicy(s, c.Slot, act) })
+		notes = append(notes, "These actions get a policy that needs one approval: "+explain.Acts(added)+".")
+		if c.Slot != "" && !fsm.GuardsNodes(s) {
+			notes = append(notes, "The cluster also gets a policy on removing nodes, because a node leaves with its token of the slot.")
+		}
+	case *fsm.LeavePolicySet:
+		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
+	case *fsm.ResetPassword:
+		notes = append(notes, lastApproverNote(s, c.Name))
+	case *fsm.RemoveApp:
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], fsm.App{}))
+	case *fsm.BeginAct:
+		if slot, there := s.Slots[a.Slot]; there { // a new slot loses nobody
+			notes = append(notes, explain.TakesOver(slot, s.Inherited(a)))
+		}
+	case *fsm.ForgetSlot:
+		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
+			if slot.Label == c.Slot && !slot.Former.IsZero() {
+				notes = append(notes, catalog.Remaining(s, slot)...)
+			}
+		}
+		slices.Sort(notes)
+	}
+
+	notes = append(lossNotes(s, a, time.Now()), notes...)
+	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
+}
+
+// lastApproverNote says why the password of an account cannot be reset and what helps, or returns "" if it can.
+func lastApproverNote(s *fsm.State, name string) string {
+	if !s.LastApprover(name) {
+		return ""
+	}
+	return fmt.Sprintf("This will be refused even if it is approved: the policies need %[1]s as an approver, "+
+		"and an account with a temporary password cannot approve. "+
+		"If %[1]s can still log in, for example with a passkey, add another approver, let %[1]s approve that, and then ask again. "+
+		`Otherwise see "If an approver cannot log in" in docs/reference/roles-and-policies.md.`, name)
+}
+
+func hasPolicy(s *fsm.State, label, act string) bool {
+	_, set := s.Policy(label, act)
+	return set
+}
+
+// privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
+func privilegeNotes(a fsm.Approval) []string {
+	act := a.Act
+	if begin, _ := a.Asks().(*fsm.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
+		act = "certificate.revoke"
+	}
+
+	switch act {
+	case "slot.forget":
+		return []string{"The removed tokens keep their keys, but are no longer listed. " +
+			"If they come back, their former mode, level, purposes and accounts no longer apply, nor the key domain, roles, isolation and policies of a removed slot."}
+	case "backup.carry":
+		return []string{"A drill has verified keys in this file, but Keyferry cannot check the place. It then counts as a backup on the requester's word."}
+	case "slot.change-code":
+		return []string{"The requester chooses the new authentication code, and can tell it to anyone."}
+	case "certificate.issue":
+		return []string{"The key signs this one certificate."}
+	case "certificate.revoke":
+		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
+	case "crl.confirm":
+		return []string{"If the key has signed a later CRL, the next one lacks its revocations."}
+	case fsm.ActImportCRL:
+		return []string{"Its revocations cannot be undone. Certificates on hold become valid again if it no longer has them."}
+	case "account.reset":
+		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}
+	case "factor.certificate", "factor.passkey":
+		return []string{"Anyone who has this credential can log in with all rights of the account."}
+	case "api-token.create":
+		return []string{"Anyone who has the secret of this token can use its roles until it expires, without logging in. It cannot approve, or manage credentials."}
+	case "invite.add":
+		return []string{"Root on the new node has the rights of both kinds of officer on its command line."}
+	}
+
+	return nil
+}

@@ -1,0 +1,237 @@
+package people
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/guess"
+	"github.com/keyferry/keyferry/internal/weak"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"golang.org/x/crypto/argon2"
+)
+
+// Accounts manages user accounts and their logins.
+type Accounts struct {
+	h      *acts.Host
+	around Around
+
+	hashing chan struct{} // bounds the memory that logins take
+	queue   *loginQueue
+
+	guesses  *guess.Limit[guessed] // at passwords of accounts, and at passphrases
+	visible  visibleWaits
+	reported sync.Map // by account: the guess.Record of the last lock that the cluster has recorded
+
+	mu   sync.Mutex
+	used map[string]uint64 // by account: the time step of the last one-time password accepted here
+	cost hashCost
+}
+
+// A hashCost holds the parameters of argon2id (RFC 9106).
+type hashCost struct {
+	passes, memory uint32 // memory in KiB
+	threads        uint8
+}
+
+// 64 MiB and three passes take about 0.15 s of one core.
+var (
+	passwordCost = hashCost{passes: 3, memory: 64 << 10, threads: 1}
+	minCost      = hashCost{passes: 1, memory: 8, threads: 1}
+)
+
+const (
+	hashSize = 32
+	hashSalt = 16
+
+	MinPassword = 12  // characters
+	maxPassword = 256 // bytes
+)
+
+// Around holds the dependencies of Accounts besides the Host.
+type Around struct {
+	Sessions   func() SessionKeeper // of this node; nil until the console has started
+	Others     Others
+	CheckCode  func(typed string) error // compares with the one-time code of the first start
+	NewCode    func() (string, error)   // creates such a code
+	WeakHashes bool                     // for tests, which log in often
+}
+
+// Others are the other nodes.
+type Others interface {
+	Answers(node string) bool
+	Post(ctx context.Context, node, path string, question, answer any) error
+}
+
+func New(h *acts.Host, around Around) *Accounts {
+	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
+		guesses: guess.New[guessed](lockout, 0), visible: visibleWaits{records: map[guessed]guess.Record{}},
+		used: map[string]uint64{}, cost: passwordCost}
+	if around.WeakHashes {
+		a.cost = minCost
+	}
+	return a
+}
+
+// Any reports whether any account exists. Until then, the first administrator can be created.
+func (a *Accounts) Any() bool { return len(a.h.State().Accounts) > 0 }
+
+// CreateFirst creates the first administrator. It requires the one-time code from the node's console.
+func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string) error {
+	if a.Any() {
+		return acts.Refuse("there is an administrator already")
+	}
+	if err := CheckPassword(password); err != nil { // before a try is counted
+		return err
+	}
+	if err := fsm.CheckAccountName(name); err != nil {
+		return acts.Refusing(err)
+	}
+	if err := a.around.CheckCode(code); err != nil {
+		return acts.Refusing(err)
+	}
+	hash, err := a.hash(ctx, password)
+	if err != nil {
+		return err
+	}
+	actor := fsm.Actor{Kind: fsm.ByConsole, Name: FirstStart}
+	if _, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, actor); err != nil {
+		return err
+	}
+	return a.h.Store.Drop(store.Start, store.Single)
+}
+
+// firstRoles returns the roles of the first account, which may do everything until it assigns roles to others.
+func firstRoles() []fsm.RoleGrant {
+	return []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
+}
+
+// ChangePassword sets a new password for the account that is logged in.
+func (a *Accounts) ChangePassword(ctx context.Context, actor fsm.Actor, old, password string) error {
+	account, err := a.confirm(ctx, actor, old)
+	if err != nil {
+		return err
+	}
+	if err := CheckPassword(password); err != nil {
+		return err
+	}
+	if canonical(password) == canonical(old) { // the officer who set a temporary password would still know it
+		return acts.Refuse("the new password is the same as the current one")
+	}
+	hash, err := a.hash(ctx, password)
+	if err != nil {
+		return err
+	}
+	totp, err := a.reseal(ctx, account, old, password)
+	if err != nil {
+		return err
+	}
+	return a.h.Apply(ctx, &fsm.SetPassword{Hash: hash, TOTP: totp}, actor)
+}
+
+// CheckPassword refuses a new password that is too short, too long or easy to guess.
+func CheckPassword(password string) error {
+	if !utf8.ValidString(password) {
+		return acts.Refuse("the password is not valid UTF-8")
+	}
+	password = canonical(password)
+	if n := utf8.RuneCountInString(password); n < MinPassword {
+		return acts.Refuse("the password has %s; it needs at least %d", acts.Plural(n, "character"), MinPassword)
+	}
+	if len(password) > maxPassword {
+		return acts.Refuse("the password has %d bytes; at most %d are allowed", len(password), maxPassword)
+	}
+	if why := weak.Reason(password); why != "" {
+		return acts.Refuse("the password is easy to guess, because it %s. Use several unrelated words, or a password manager", why)
+	}
+	return nil
+}
+
+// dummyHash returns a hash that costs as much as a real one and matches no password.
+func (c hashCost) dummyHash() string { return c.encode(make([]byte, hashSalt), make([]byte, hashSize)) }
+
+func (c hashCost) encode(salt, sum []byte) string {
+	b64 := base64.RawStdEncoding
+	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, c.memory, c.passes, c.threads, b64.EncodeToString(salt), b64.EncodeToString(sum))
+}
+
+// readCost validates the parameters of a stored hash against this node's limits.
+func readCost(memory, passes, threads int) (hashCost, error) {
+	if memory < int(minCost.memory) || memory > 4*int(passwordCost.memory) || passes < 1 || passes > 16 || threads < 1 || threads > 8 {
+		return hashCost{}, errors.New("unknown parameters of argon2id")
+	}
+	return hashCost{uint32(passes), uint32(memory), uint8(threads)}, nil
+}
+
+func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
+	salt := make([]byte, hashSalt)
+	rand.Read(salt)
+	sum, err := a.argon2(ctx, a.storedForm(password), salt, a.cost, hashSize)
+	return a.cost.encode(salt, sum), err
+}
+
+func (a *Accounts) verify(ctx context.Context, encoded, password string) (bool, error) {
+	var v, memory, passes, threads int
+	parts := strings.Split(encoded, "$")
+	if len(parts) != 6 || parts[1] != "argon2id" {
+		return false, errors.New("a stored password has an unknown form")
+	}
+	if _, err := fmt.Sscanf(parts[2]+","+parts[3], "v=%d,m=%d,t=%d,p=%d", &v, &memory, &passes, &threads); err != nil || v != argon2.Version {
+		return false, errors.New("a stored password has unknown parameters")
+	}
+	cost, err := readCost(memory, passes, threads)
+	if err != nil {
+		return false, fmt.Errorf("a stored password: %w", err)
+	}
+	salt, err1 := base64.RawStdEncoding.DecodeString(parts[4])
+	want, err2 := base64.RawStdEncoding.DecodeString(parts[5])
+	if err1 != nil || err2 != nil || len(want) < 16 || len(want) > 64 {
+		return false, errors.New("a stored password has an unknown form")
+	}
+	return a.matches(ctx, password, salt, cost, want)
+}
+
+// argon2 derives a key once a hashing slot is free, and returns the memory to the system if no other hash is running.
+func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cost hashCost, size uint32) ([]byte, error) {
+	select {
+	case a.hashing <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	sum := argon2.IDKey([]byte(password), salt, cost.passes, cost.memory, cost.threads, size)
+	<-a.hashing
+	if len(a.hashing) == 0 && cost != minCost { // 8 KiB are not worth a collection of the whole heap
+		debug.FreeOSMemory()
+	}
+	return sum, nil
+}
+
+// FirstStart is the actor name for actions with the one-time code of the first start.
+const FirstStart = "first start"
+
+// NewFirstCode creates the one-time code for the first administrator. It fails once an account exists.
+func (a *Accounts) NewFirstCode() (string, error) {
+	if len(a.h.State().Accounts) > 0 {
+		return "", acts.Refuse("there is an administrator already, so there is no setup code")
+	}
+	return a.around.NewCode()
+}
+
+// Knows reports whether password is that of a. It takes as long for the zero Account, and counts no attempts.
+func Knows(ctx context.Context, a fsm.Account, password string) (bool, error) {
+	check := New(nil, Around{})
+	hash := a.Hash
+	if hash == "" {
+		hash = check.cost.dummyHash()
+	}
+	right, err := check.verify(ctx, hash, password)
+	return right && a.Hash != "", err
+}

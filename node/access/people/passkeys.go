@@ -1,0 +1,237 @@
+package people
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/go-webauthn/webauthn/protocol"
+	"github.com/go-webauthn/webauthn/webauthn"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// Passkeys handles WebAuthn (level 3) credentials, which log in without a password. The device is the first factor, and its
+// fingerprint or PIN, which is always required, is the second.
+type Passkeys struct {
+	h        *acts.Host
+	accounts *Accounts
+
+	web         *webauthn.WebAuthn
+	unavailable error // why passkeys are unavailable
+}
+
+// CheckPasskeyDomain checks that a console URL can use passkeys for a domain. Browsers allow only names in it, and no IP addresses.
+func CheckPasskeyDomain(domain, consoleURL string) error {
+	u, err := url.Parse(consoleURL)
+	if err != nil {
+		return err
+	}
+	host := u.Hostname()
+	switch {
+	case net.ParseIP(domain) != nil:
+		return fmt.Errorf("the passkey domain %q is an IP address: browsers have passkeys for names only", domain)
+	case host != domain && !strings.HasSuffix(host, "."+domain):
+		return fmt.Errorf("the passkey domain %q must be the domain of WebConf, %q, or a parent of it", domain, host)
+	}
+	return nil
+}
+
+// NewPasskeys returns the Passkeys for a domain and a console URL.
+func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Passkeys {
+	p := &Passkeys{h: h, accounts: accounts}
+	if domain == "" {
+		p.unavailable = acts.Refuse("passkeys are not set up: set passkey_domain in the configuration of this node")
+		if u, err := url.Parse(console); err == nil && net.ParseIP(u.Hostname()) != nil {
+			p.unavailable = acts.Refuse("passkeys need a name: open WebConf by its host name, not by an IP address")
+		}
+		return p
+	}
+	if err := CheckPasskeyDomain(domain, console); err != nil {
+		p.unavailable = acts.Refusing(err)
+		return p
+	}
+	timeout := webauthn.TimeoutConfig{Enforce: true, Timeout: LoginTime, TimeoutUVD: LoginTime}
+	var err error
+	p.web, err = webauthn.New(&webauthn.Config{
+		RPID: domain, RPDisplayName: "Keyferry", RPOrigins: []string{console},
+		AttestationPreference: protocol.PreferNoAttestation, // the maker of a device does not matter
+		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired,
+			UserVerification: protocol.VerificationRequired},
+		Timeouts: webauthn.TimeoutsConfig{Login: timeout, Registration: timeout},
+	})
+	if err != nil {
+		p.unavailable = acts.Refuse("passkeys are not possible with this configuration: %v", err)
+	}
+	return p
+}
+
+// Offered returns nil if this console supports passkeys, or else the reason.
+func (p *Passkeys) Offered() error { return p.unavailable }
+
+// Domain returns the relying party ID.
+func (p *Passkeys) Domain() string { return p.web.Config.RPID }
+
+// A Ceremony is one exchange with a browser's authenticator. Its challenge is for one answer: the caller must give it to only one
+// browser, and discard it after the answer.
+type Ceremony struct {
+	Options string // JSON, for the browser: PublicKeyCredentialCreationOptionsJSON or ...RequestOptionsJSON
+
+	session webauthn.SessionData
+	account string // registration: the account
+	name    string // registration: the name of the passkey
+}
+
+// webauthnUser adapts an account to webauthn.User.
+type webauthnUser struct {
+	account fsm.Account
+	cluster string
+}
+
+// WebAuthnID returns the user handle, which is the same on all nodes and does not reveal the account name.
+func (p webauthnUser) WebAuthnID() []byte {
+	sum := sha256.Sum256([]byte("keyferry passkey\x00" + p.cluster + "\x00" + p.account.Name))
+	return sum[:]
+}
+
+func (p webauthnUser) WebAuthnName() string        { return p.account.Name }
+func (p webauthnUser) WebAuthnDisplayName() string { return p.account.Name }
+
+func (p webauthnUser) WebAuthnCredentials() []webauthn.Credential {
+	list := make([]webauthn.Credential, len(p.account.Passkeys))
+	for i, k := range p.account.Passkeys {
+		list[i] = webauthn.Credential{ID: k.ID, PublicKey: k.Key, Flags: webauthn.CredentialFlags{UserPresent: true, UserVerified: true, BackupEligible: k.Synced},
+			Authenticator: webauthn.Authenticator{SignCount: k.Count}}
+	}
+	return list
+}
+
+func (p *Passkeys) person(name string) webauthnUser {
+	s := p.h.State()
+	return webauthnUser{s.Accounts[name], s.Cluster.ID}
+}
+
+// BeginLogin creates a challenge for any passkey.
+func (p *Passkeys) BeginLogin() (*Ceremony, error) {
+	if p.unavailable != nil {
+		return nil, p.unavailable
+	}
+	options, session, err := p.web.BeginDiscoverableLogin(webauthn.WithUserVerification(protocol.VerificationRequired))
+	if err != nil {
+		return nil, fmt.Errorf("passkey: %w", err)
+	}
+	b, err := json.Marshal(options.Response)
+	return &Ceremony{Options: string(b), session: *session}, err
+}
+
+// errPasskey does not reveal which check failed.
+var errPasskey = acts.Refuse("this passkey does not belong to an account here. If you removed it from your account, remove it from your device, too")
+
+// FinishLogin verifies the authenticator's answer to a challenge.
+func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, from string) (*Login, error) {
+	if p.unavailable != nil {
+		return nil, p.unavailable
+	}
+	if c == nil || c.account != "" {
+		return nil, ErrTooLate
+	}
+	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	if err != nil {
+		return nil, acts.Refuse("the browser sent an invalid answer: try again")
+	}
+	account := p.h.State().Accounts[p.h.State().PasskeyOwner(parsed.RawID)]
+	if account.Name == "" || account.Disabled {
+		return nil, errPasskey
+	}
+	find := func(rawID, handle []byte) (webauthn.User, error) { return p.person(account.Name), nil }
+	_, credential, err := p.web.ValidatePasskeyLogin(find, c.session, parsed)
+	if err == nil {
+		err = p.useCount(ctx, account, credential.ID, parsed.Response.AuthenticatorData.Counter)
+	}
+	if err != nil {
+		p.h.Log.Warn("a passkey was refused", "account", account.Name, "error", detailOf(err))
+		p.h.Acts.Note(ctx, p.h.Self(), fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, "passkey from "+from+": "+err.Error())
+		if errors.Is(err, fsm.Denied) {
+			return nil, acts.Refusing(err)
+		}
+		return nil, errPasskey
+	}
+	l := newLogin(account, "passkey", from)
+	return l, p.accounts.recordLogin(ctx, l)
+}
+
+// useCount replicates the signature counter, and refuses one that has decreased.
+func (p *Passkeys) useCount(ctx context.Context, account fsm.Account, id []byte, count uint32) error {
+	for _, k := range account.Passkeys {
+		if string(k.ID) != string(id) {
+			continue
+		}
+		if err := k.CheckCount(count); err != nil {
+			return err
+		}
+	}
+	if !p.h.Cluster.Status().Quorum {
+		return nil
+	}
+	_, err := p.h.Cluster.Apply(ctx, &fsm.ReportFactor{Name: account.Name, Factor: fsm.FactorPasskey, ID: id, Counter: uint64(count)}, p.h.Self())
+	if errors.Is(err, fsm.NoLeader) || errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Behind) {
+		return nil // as without a quorum
+	}
+	return err
+}
+
+// detailOf returns the library's details of an error, for the log.
+func detailOf(err error) string {
+	if p, ok := errors.AsType[*protocol.Error](err); ok {
+		return p.Details + " " + p.DevInfo
+	}
+	return err.Error()
+}
+
+// BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
+func (p *Passkeys) BeginRegister(ctx context.Context, actor fsm.Actor, password, name string) (*Ceremony, error) {
+	if p.unavailable != nil {
+		return nil, p.unavailable
+	}
+	if err := fsm.CheckFactorName(name); err != nil {
+		return nil, acts.Refusing(err)
+	}
+	account, err := p.accounts.confirm(ctx, actor, password)
+	if err != nil {
+		return nil, err
+	}
+	who := p.person(account.Name)
+	options, session, err := p.web.BeginRegistration(who, webauthn.WithExclusions(webauthn.Credentials(who.WebAuthnCredentials()).CredentialDescriptors()))
+	if err != nil {
+		return nil, fmt.Errorf("passkey: %w", err)
+	}
+	b, err := json.Marshal(options.Response)
+	return &Ceremony{Options: string(b), session: *session, account: account.Name, name: name}, err
+}
+
+// FinishRegister adds the new passkey to the actor's account.
+func (p *Passkeys) FinishRegister(ctx context.Context, actor fsm.Actor, c *Ceremony, answer []byte) error {
+	if p.unavailable != nil {
+		return p.unavailable
+	}
+	if c == nil || c.account != actor.Name || time.Now().After(c.session.Expires) {
+		return acts.Refuse("adding the passkey took too long, or was started in another window: start again")
+	}
+	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer)
+	if err != nil {
+		return acts.Refuse("the browser sent an invalid answer: try again")
+	}
+	made, err := p.web.CreateCredential(p.person(actor.Name), c.session, parsed)
+	if err != nil {
+		p.h.Log.Warn("a new passkey was refused", "account", actor.Name, "error", detailOf(err))
+		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
+	}
+	key := fsm.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
+	return p.h.Apply(ctx, &fsm.AddPasskey{Name: actor.Name, Passkey: key}, actor)
+}

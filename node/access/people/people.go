@@ -1,0 +1,186 @@
+package people
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// A Person is an account, without its password.
+type Person struct {
+	Name       string          `json:"name"` // the name for logging in
+	FullName   string          `json:"full_name"`
+	Roles      []fsm.RoleGrant `json:"roles"`
+	Disabled   bool            `json:"disabled"`    // a disabled account cannot log in
+	MustChange bool            `json:"must_change"` // the password is temporary
+	Created    time.Time       `json:"created"`
+	By         string          `json:"by"`                  // who created it
+	Version    uint64          `json:"version"`             // increases when the full name, the roles or Disabled change
+	LastLogin  time.Time       `json:"last_login,omitzero"` // zero if the audit log has no login
+	// Factors lists the login methods besides the password: fsm.FactorTOTP, fsm.FactorPasskey or fsm.FactorCertificate.
+	Factors  []string `json:"factors"`
+	LockedOn []string `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
+}
+
+// A PersonChange holds a security officer's changes to an account.
+type PersonChange struct {
+	FullName string
+	Roles    []fsm.RoleGrant
+	Disabled bool
+	Replaces *uint64 // the version of the account that the officer saw; nil for any
+}
+
+// A NewPerson is an account to be created.
+type NewPerson struct {
+	Name     string          `json:"name"`
+	FullName string          `json:"full_name"`
+	Roles    []fsm.RoleGrant `json:"roles"`
+}
+
+// temporarySize is the length of a temporary password, in characters of 5 random bits.
+const temporarySize = 20
+
+// People lists the accounts by name.
+func (a *Accounts) People() []Person {
+	s := a.h.State()
+	seen := lastLogins(s)
+	var list []Person
+	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
+		list = append(list, personOf(s.Accounts[name], seen[name]))
+	}
+	return list
+}
+
+// Person finds one account.
+func (a *Accounts) Person(name string) (Person, error) {
+	s := a.h.State()
+	account, ok := s.Accounts[name]
+	if !ok {
+		return Person{}, noAccount(name)
+	}
+	return personOf(account, lastLogins(s)[name]), nil
+}
+
+// Account returns an account with its credentials.
+func (a *Accounts) Account(name string) (fsm.Account, error) {
+	account, ok := a.h.State().Accounts[name]
+	if !ok {
+		return account, noAccount(name)
+	}
+	return account, nil
+}
+
+func noAccount(name string) error {
+	return &fsm.Error{Code: fsm.NotFound, Message: "there is no account \"" + acts.Line(name) + "\""}
+}
+
+// Other is Account for managing the login methods of others. It refuses the actor's own account, which requires the password.
+func (a *Accounts) Other(actor fsm.Actor, name string) (fsm.Account, error) {
+	account, err := a.Account(name)
+	if err == nil && actor.Kind == fsm.ByAccount && name == actor.Name {
+		err = &fsm.Error{Code: fsm.Conflict, Message: `this is your own account: change its login methods on the page "Your account"`}
+	}
+	return account, err
+}
+
+func personOf(a fsm.Account, seen time.Time) Person {
+	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
+		Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
+	if p.Roles == nil {
+		p.Roles = []fsm.RoleGrant{}
+	}
+	p.Factors = factorKinds(a.Factors)
+	for _, l := range a.Locks {
+		if time.Now().Before(l.Until) {
+			p.LockedOn = append(p.LockedOn, l.Node)
+		}
+	}
+	return p
+}
+
+// lastLogins returns the last login of each account, from the audit log.
+func lastLogins(s *fsm.State) map[string]time.Time {
+	seen := map[string]time.Time{}
+	for i := len(s.Audit) - 1; i >= 0 && len(seen) < len(s.Accounts); i-- {
+		e := s.Audit[i]
+		name, ok := strings.CutPrefix(e.Object, "account/")
+		if !ok || e.Act != fsm.NoteLogin || e.Result != fsm.Done {
+			continue
+		}
+		if _, known := s.Accounts[name]; known && seen[name].IsZero() {
+			seen[name] = e.Time
+		}
+	}
+	return seen
+}
+
+// Add creates an account with a temporary password, which is returned and not stored, and must be changed at the first login. If the
+// error asks for approval, the password works once it is approved.
+func (a *Accounts) Add(ctx context.Context, actor fsm.Actor, p NewPerson) (password string, err error) {
+	if err := fsm.CheckAccountName(p.Name); err != nil {
+		return "", acts.Refusing(err)
+	}
+	password, hash, err := a.temporary(ctx)
+	if err != nil {
+		return "", err
+	}
+	_, err = a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
+		New: true, Hash: hash, Temporary: true}, actor)
+	return password, unlessBehind(err)
+}
+
+// Change updates an account; disabling it ends its sessions. It returns fsm.Changed if the account is no longer at c.Replaces.
+func (a *Accounts) Change(ctx context.Context, actor fsm.Actor, name string, c PersonChange) error {
+	_, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles,
+		Disabled: c.Disabled, Replaces: c.Replaces}, actor)
+	return err
+}
+
+// Disable disables or enables an account.
+func (a *Accounts) Disable(ctx context.Context, actor fsm.Actor, name string, disabled bool) error {
+	p, err := a.Person(name)
+	if err != nil {
+		return err
+	}
+	if p.Disabled == disabled {
+		return acts.Refuse("the account %q is already %s", name, map[bool]string{true: "disabled", false: "enabled"}[disabled])
+	}
+	return a.Change(ctx, actor, name, PersonChange{FullName: p.FullName, Roles: p.Roles, Disabled: disabled, Replaces: &p.Version})
+}
+
+// ResetPassword gives an account a temporary password as Add does. Its sessions end.
+func (a *Accounts) ResetPassword(ctx context.Context, actor fsm.Actor, name string) (password string, err error) {
+	if _, err := a.Person(name); err != nil {
+		return "", err
+	}
+	password, hash, err := a.temporary(ctx)
+	if err != nil {
+		return "", err
+	}
+	return password, unlessBehind(a.h.Apply(ctx, &fsm.ResetPassword{Name: name, Hash: hash}, actor))
+}
+
+// unlessBehind drops the error of a node that has not seen its change yet: the password is set, and can be shown only now.
+func unlessBehind(err error) error {
+	if errors.Is(err, fsm.Behind) {
+		return nil
+	}
+	return err
+}
+
+// Remove deletes an account. Its name stays in the audit log.
+func (a *Accounts) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+	return a.h.Apply(ctx, &fsm.RemoveAccount{Name: name}, actor)
+}
+
+func (a *Accounts) temporary(ctx context.Context) (password, hash string, err error) {
+	password = string(acts.NewCode(temporarySize))
+	hash, err = a.hash(ctx, password)
+	return password, hash, err
+}

@@ -1,0 +1,192 @@
+package review
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/coverage/explain"
+)
+
+var checkValue = regexp.MustCompile(`recovery code \(check value [^)]*\)`)
+
+// compareAccess lists who gains access to existing keys by the action, and warns where that extends to keys in escrow.
+func (c *comparison) compareAccess() {
+	changes := slices.DeleteFunc(c.Access, c.harmless)
+	act, _ := c.Command.(*fsm.BeginAct)
+	for i, change := range slices.Clone(changes) {
+		if change.Way == access.Node && act != nil && act.Mode == fsm.Generated { // the comparison omits what all tokens have in common
+			changes[i].Way = access.Unattended
+		}
+
+		switch change.Way {
+		case access.Escrow:
+			for _, g := range c.Before.EscrowHolders(change.Terms) {
+				g.Slot = change.Slot
+				changes = append(changes, access.Change{Grant: g, Key: change.Key})
+			}
+			c.warnOfWeakerEscrow("This", change.Slot, change.Terms)
+		case access.Node, access.Unattended, access.Code, access.Custodians, access.App, access.AppManual:
+			if n := escrowedWith(c.Before, change.Slot); n > 0 {
+				c.warn("Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow.")
+			}
+		}
+	}
+
+	changes = slices.DeleteFunc(changes, func(ch access.Change) bool { return ch.Way == access.Escrow && ch.Approvals == 0 }) // nobody can recover it
+	slots := map[string]bool{}
+	for _, change := range changes {
+		slots[change.Slot] = true
+	}
+
+	c.review.Slots = sorted(slots)
+	for _, section := range explain.Changes(c.Before, c.Command, changes) {
+		if c.Act == "key.create" || c.Act == "key.import" {
+			section.Title = "The new key"
+		}
+		for _, line := range section.Lines {
+			if _, newCode := c.Command.(*fsm.SetRecoveryCode); newCode { // it is reviewed before it exists, so its check value is not known
+				line.Who = checkValue.ReplaceAllString(line.Who, "new recovery code")
+			}
+			c.add(Access, line.Who, "%s: %s", section.Title, line.How)
+		}
+	}
+}
+
+// harmless reports whether a change gives nobody an existing key.
+func (c *comparison) harmless(change access.Change) bool {
+	switch change.Way {
+	case access.APIRole, access.APIOfficer: // the account has the same access
+		return true
+	case access.Purpose: // the clients that gain the key are changes of their own
+		return true
+	case access.Escrow:
+		return false
+	case access.Copy:
+		if c.Act == "slot.create" { // the new token is a change of its own
+			return true
+		}
+	case access.App:
+		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
+		if !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Generated }) {
+			return true
+		}
+	}
+
+	// Any other change is harmless only if the slot is known to have no keys, and none come with the change.
+	for _, inv := range c.Before.Keys[change.Slot] {
+		if inv.List().Len() > 0 {
+			return false
+		}
+	}
+
+	for _, seat := range c.Before.Slots[change.Slot].Seats {
+		if seat.State != fsm.Active { // it may have keys that it has not listed
+			return false
+		}
+	}
+	return change.Key == "" && change.From == "" && !awaitsKeys(c.Before, change.Slot)
+}
+
+// awaitsKeys reports whether a slot has keys that are on none of its tokens now, and that a restore can bring back: those of a lost
+// cluster, and those that have vanished.
+func awaitsKeys(s *fsm.State, label string) bool {
+	if s.Backup.After != nil {
+		for fp, k := range s.Backup.After.Slots[label].Keys {
+			if !s.KeyRestored(label, fp) && (s.Unfinished() || k.Dismissed) { // a dismissed key may still turn up in a backup
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(s.VanishedKeys(), func(v fsm.Vanished) bool { return v.Slot == label })
+}
+
+// compareWithEscrow warns if a slot gets a stricter mode, which the copies of its keys in escrow do not have.
+func (c *comparison) compareWithEscrow(label string) {
+	if label != c.Slot || len(c.Before.Escrow.Keys) == 0 || c.peopleAfter(label) <= fewestPeople(c.Before.SlotAccess(label, c.now)) {
+		return
+	}
+	masters := map[string]bool{}
+	for _, e := range c.Before.Escrow.Keys {
+		if e.Slot == label && c.After.Escrow.Masters[e.Master].Slot != label && !masters[e.Master] {
+			masters[e.Master] = true
+			c.warnOfWeakerEscrow("Escrow", label, e.Master)
+		}
+	}
+}
+
+// peopleAfter is fewestPeople for a slot after the action.
+func (c *comparison) peopleAfter(label string) int {
+	var grants []access.Grant
+	split, _ := c.After.Slots[label].Newest()
+	for node := range c.After.Slots[label].Seats {
+		switch seat, _ := c.seatAfter(label, node); {
+		case unattended(seat):
+			return 0
+		case seat.Mode == fsm.Shared:
+			grants = append(grants, access.Grant{Way: access.Custodians, Together: split.Threshold})
+		default:
+			grants = append(grants, access.Grant{Way: access.Code})
+		}
+	}
+	return fewestPeople(grants)
+}
+
+func unattended(s fsm.Seat) bool { return s.Mode == fsm.Generated || s.Kept }
+
+// warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
+func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
+	own := c.peopleAfter(slot)
+	escrow := fewestPeople(c.After.EscrowHolders(master))
+	if escrow >= own {
+		return
+	}
+	who := "root on a node can open the copy at any time"
+	if escrow > 0 {
+		who = "fewer people can open the copy than the slot"
+	}
+	c.warn(cause + " undoes the protection of slot " + slot + ": " + who + ". " +
+		"To avoid that, first give the escrow slot an authentication mode that is at least as strict.")
+}
+
+// fewestPeople returns how many people have to enter something to open a current token.
+func fewestPeople(grants []access.Grant) int {
+	var needed []int
+	for _, g := range grants {
+		switch {
+		case g.Removed || g.Waits:
+		case g.Way == access.Unattended:
+			return 0
+		case g.HeldByPeople():
+			needed = append(needed, max(1, g.Together))
+		}
+	}
+
+	if len(needed) == 0 {
+		return 0
+	}
+	return slices.Min(needed)
+}
+
+// escrowedWith counts the keys in escrow whose master escrow key is in a slot.
+func escrowedWith(s *fsm.State, slot string) (n int) {
+	for _, e := range s.Escrow.Keys {
+		if s.Escrow.Masters[e.Master].Slot == slot {
+			n++
+		}
+	}
+	return n
+}
+
+// compareOfficers warns if an account is disabled that the policy of a slot needs.
+func (c *comparison) compareOfficers() {
+	for _, name := range sorted(c.Before.Accounts) {
+		if c.After.Accounts[name].Needed && !c.Before.Accounts[name].Needed {
+			c.warn("The policy of a slot needs " + name + ". " +
+				"Until you enable the account again, that policy cannot be changed, and the slot gets no other officer.")
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package review
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/local"
+)
+
+// A restore announces each of its acts, also the one that it begins first, under another ID.
+func TestApprovedActThatIsAlsoAnnouncedDoesNotWait(t *testing.T) {
+	first := act("slot.change-code")
+	announced := *first
+	announced.ID = strings.Repeat("b", 26)
+
+	unapproved := withPolicy(healthy(1), first.Act, 1)
+	hash, _, err := fsm.ApprovalHash(unapproved, first, console, "node1")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	now := time.Now()
+	request := fsm.Approval{ID: strings.Repeat("c", 26), Hash: hash, Kind: first.Kind(), Act: first.Act, Slot: slot, Node: "node1", Asker: console,
+		Created: now, Expires: now.Add(time.Hour), State: fsm.ApprovalWaiting}
+	for _, name := range []string{"ann", "ben"} { // a request from the console needs one more
+		request.Votes = append(request.Votes, fsm.Vote{Account: name, Since: unapproved.Accounts[name].Created, Node: "node1", Time: now})
+	}
+	approved := changed(unapproved, func(s *fsm.State) { s.Approvals = map[string]fsm.Approval{request.ID: request} })
+
+	for want, s := range map[string]*fsm.State{"waits until other people": unapproved, "": approved} {
+		g := gateOf(s)
+		g.DryRun = true
+		ctx := g.Guard(t.Context())
+		local.Announce(ctx, &announced)
+
+		r, stopped := Of(s.Review(ctx, first, console))
+		if !stopped {
+			t.Fatal("the dry run has no review")
+		}
+		checkSays(t, r, Next, "Approval", want)
+	}
+}

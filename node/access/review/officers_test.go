@@ -1,0 +1,35 @@
+package review
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+func TestSlotWithoutSpareOfficer(t *testing.T) {
+	const subject = "Policy on “Destroy key on every node” in slot " + slot
+	staffed := func(needs int, officers ...string) *fsm.State {
+		s := healthy(1)
+		for _, name := range officers {
+			s = withAccount(s, name, fsm.CryptoOfficer, slot)
+		}
+		if needs == 0 {
+			return s
+		}
+		policy := fsm.Policy{Act: "key.destroy", Needs: needs, Role: fsm.CryptoOfficer, Slot: slot}
+		return withSlot(s, func(s *fsm.Slot) { s.Policies = map[string]fsm.Policy{policy.Act: policy} })
+	}
+
+	for name, c := range map[string]struct {
+		before, after *fsm.State
+		want          string
+	}{
+		"a policy with one officer": {staffed(0, "ann"), staffed(1, "ann"), "no spare officer"},
+		"a policy with two":         {staffed(0, "ann", "ben"), staffed(1, "ann", "ben"), ""},
+		"more approvals":            {staffed(1, "ann", "ben"), staffed(2, "ann", "ben"), "no spare officer"},
+		"the spare one leaves":      {staffed(1, "ann", "ben"), staffed(1, "ann"), "no spare officer"},
+		"another change":            {staffed(1, "ann"), staffed(1, "ann"), ""},
+	} {
+		t.Run(name, func(t *testing.T) { checkSays(t, compare(c.before, c.after), Final, subject, c.want) })
+	}
+}

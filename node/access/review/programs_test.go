@@ -1,0 +1,155 @@
+package review
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
+)
+
+// withApp adds the application "ca", which uses the slot on some nodes, or else on all.
+func withApp(s *fsm.State, delivery fsm.Delivery, nodes ...string) *fsm.State {
+	app := fsm.App{Name: "ca", Slots: []string{slot}, Nodes: nodes, Delivery: delivery}
+	return changed(s, func(s *fsm.State) { s.Apps = map[string]fsm.App{app.Name: app} })
+}
+
+// withClient adds the client "web", which may sign with all keys of the slot unless change limits it.
+func withClient(s *fsm.State, change func(*fsm.SigningClient)) *fsm.State {
+	client := fsm.SigningClient{Name: "web", Slot: slot, Uses: []string{fsm.UseOther}, Until: time.Now().AddDate(1, 0, 0)}
+	if change != nil {
+		change(&client)
+	}
+	return changed(s, func(s *fsm.State) { s.SigningClients = map[string]fsm.SigningClient{client.Name: client} })
+}
+
+func TestApplicationsThatLoseTheirCode(t *testing.T) {
+	var (
+		none      = fsm.Delivery{}
+		generated = fsm.Delivery{Kind: fsm.DeliverFile}
+		entered   = fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}
+	)
+
+	for _, c := range []struct {
+		name     string
+		mode     string
+		delivery fsm.Delivery
+		cmd      fsm.Command
+		stops    string
+		follows  string
+	}{
+		{"it gets only generated codes", fsm.Generated, generated, setMode(fsm.Manual), "Loses the authentication code of slot Slot01 on node1,", ""},
+		{"it also gets entered codes", fsm.Generated, entered, setMode(fsm.Manual), "", "Gets the new authentication code"},
+		{"its code is rotated", fsm.Generated, generated, act("slot.rotate"), "", "Gets the new authentication code"},
+		{"it has its own copy of the code", fsm.Manual, none, act("slot.change-code"), "its attempts could lock the token", ""},
+		{"its copy is replaced by a generated code", fsm.Manual, none, setMode(fsm.Generated), "nobody will know the new one", ""},
+		{"it never had the code", fsm.Generated, none, setMode(fsm.Manual), "", ""},
+		{"the slot is closed", fsm.Manual, entered, act("slot.deactivate"), "No longer gets the authentication code", ""},
+		{"the token leaves", fsm.Generated, generated, act("seat.remove"), "No longer gets the authentication code of slot Slot01 on node1,", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := dryRun(t, withApp(withMode(healthy(2), c.mode), c.delivery), c.cmd)
+			checkSays(t, r, Programs, "Application ca", c.stops)
+			checkSays(t, r, Next, "Application ca", c.follows)
+		})
+	}
+}
+
+func TestApplicationOnAnotherNodeIsNotListed(t *testing.T) {
+	s := withApp(healthy(2), fsm.Delivery{Kind: fsm.DeliverFile}, "node2")
+	checkSays(t, dryRun(t, s, setMode(fsm.Manual)), Programs, "Application ca", "")
+}
+
+func TestApplicationsThatMayNotFindAKey(t *testing.T) {
+	s := withApp(healthy(2), fsm.Delivery{}, "node1")
+	otherID := firstKey
+	otherID.ID = "01"
+
+	for _, c := range []struct {
+		name  string
+		after *fsm.State
+		want  string
+	}{
+		{"removed", withoutKey(s, "node1", firstKey), "may no longer find 1 key (key-0001)"},
+		{"another label", statetest.WithKey(s, slot, "node1", statetest.Named(firstKey, "old", 1)), "may no longer find 1 key (key-0001)"},
+		{"another ID", statetest.WithKey(s, slot, "node1", otherID), "may no longer find 1 key (key-0001)"},
+		{"removed from a token that it does not use", withoutKey(s, "node2", firstKey), ""},
+		{"a key is added", statetest.WithKey(s, slot, "node1", statetest.Key(slot, 2, longAgo)), ""},
+	} {
+		t.Run(c.name, func(t *testing.T) { checkSays(t, compare(s, c.after), Programs, "Application ca", c.want) })
+	}
+}
+
+func TestClientsThatLoseAKey(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		client func(*fsm.SigningClient)
+		want   string
+	}{
+		{"it has all keys", nil, "Can no longer use 1 key (key-0001)."},
+		{"it has another key", func(c *fsm.SigningClient) { c.Keys = []string{secondKey.Label} }, ""},
+		{"it has expired", func(c *fsm.SigningClient) { c.Until = longAgo }, ""},
+		{"it is suspended", func(c *fsm.SigningClient) { c.Suspended = true }, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := dryRun(t, withClient(healthy(2), c.client), destroy(firstKey))
+			checkSays(t, r, Programs, "Client web", c.want)
+		})
+	}
+}
+
+// A request for several nodes is reviewed once for all of them, or only the last one would notice that a client stops.
+func TestClientStopsWithTheLastActiveToken(t *testing.T) {
+	s := withClient(withMode(healthy(2), fsm.Manual), nil)
+	for _, c := range []struct {
+		name            string
+		others, offline []string
+		want            string
+	}{
+		{"another node serves it", nil, nil, ""},
+		{"both nodes close the slot", []string{"node2"}, nil, "Can no longer use 2 keys"},
+		{"the other node is offline", nil, []string{"node2"}, "Can no longer use 2 keys"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			g := gateOf(s)
+			g.Others = c.others
+			g.Peers = fakePeers{offline: c.offline}
+			checkSays(t, dryRunAt(t, g, act("slot.deactivate"), console), Programs, "Client web", c.want)
+		})
+	}
+}
+
+func TestRevokedClientStopsForGood(t *testing.T) {
+	r := dryRun(t, withClient(healthy(1), nil), &fsm.RevokeSigningClient{Name: "web", Slot: slot})
+	checkSays(t, r, Programs, "Client web", "Can no longer use 2 keys")
+	checkSays(t, r, Final, "Client web", "Its credential ends")
+}
+
+func TestClientThatLosesARight(t *testing.T) {
+	signs := withClient(healthy(1), nil)
+	decrypts := withClient(signs, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSign, fsm.RightDecrypt} })
+	checkSays(t, compare(decrypts, signs), Programs, "Client web", "Loses these rights: decrypt.")
+	checkSays(t, compare(signs, decrypts), Programs, "Client web", "")
+}
+
+func TestOnlyValidAPITokensAreListed(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		expires time.Time
+		want    string
+	}{
+		{"valid", time.Now().AddDate(1, 0, 0), "Scripts can no longer use them"},
+		{"expired", longAgo, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			account := fsm.Account{Name: "ci", APITokens: []fsm.APIToken{{Expires: c.expires}}}
+			before := &fsm.State{Accounts: map[string]fsm.Account{"ci": account}}
+			account.Disabled = true
+			disabled := &fsm.State{Accounts: map[string]fsm.Account{"ci": account}}
+
+			checkSays(t, compare(before, disabled), Programs, "API tokens of ci", c.want)
+			checkSays(t, compare(before, new(fsm.State)), Programs, "API tokens of ci", c.want)
+			checkSays(t, compare(before, before), Programs, "API tokens of ci", "")
+		})
+	}
+}

@@ -1,0 +1,76 @@
+package review
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+func TestRecordThatEndsIsNamed(t *testing.T) {
+	none := healthy(2)
+	counted := withClient(none, nil)
+	recorded := withClient(none, func(c *fsm.SigningClient) { c.Record = true })
+	restored := withClient(none, func(c *fsm.SigningClient) { c.Suspended = true })
+	closed := withClient(none, func(c *fsm.SigningClient) {
+		c.Suspended = true
+		c.SuspendedBy = fsm.OnPurpose
+	})
+	revoked := changed(none, func(s *fsm.State) {
+		s.Audit = []fsm.Entry{{Act: "signing.add", Object: "signing-client/web", Result: fsm.Done, Detail: "signs, with a record of each use"}}
+	})
+
+	for _, c := range []struct {
+		name          string
+		before, after *fsm.State
+		gains, next   string
+	}{
+		{"switched off", recorded, counted, "no longer recorded", ""},
+		{"switched on", counted, recorded, "", "after 1000 uses a day"},
+		{"what it reveals", counted, recorded, "", "derives secrets from its signatures"},
+		{"unchanged", recorded, recorded, "", ""},
+		{"created again", revoked, counted, "The earlier client with this name had a record", ""},
+		{"created for the first time", none, counted, "", ""},
+		{"resumed after a restore", restored, counted, "", "switch the record on again"},
+		{"a new code after a restore", restored, closed, "", "switch the record on again"},
+		{"opened", closed, counted, "", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := compare(c.before, c.after)
+			checkSays(t, r, Access, "Client web", c.gains)
+			checkSays(t, r, Next, "Client web", c.next)
+		})
+	}
+}
+
+func TestRecordsOfOfflineNodes(t *testing.T) {
+	counted := withClient(healthy(3), nil)
+	recorded := withClient(counted, func(c *fsm.SigningClient) { c.Record = true })
+	records := func(before, after *fsm.State, offline ...string) Review {
+		c := comparison{Preview: fsm.Preview{Before: before, After: after}, now: time.Now(), offline: offline}
+		c.compareRecords()
+		return c.review
+	}
+	withoutNode3 := func(s *fsm.State) *fsm.State {
+		return changed(s, func(s *fsm.State) {
+			s.Nodes = maps.Clone(s.Nodes)
+			delete(s.Nodes, "node3")
+		})
+	}
+
+	checkWarns(t, records(counted, recorded, "node3"), "without a record until it has caught up. Offline now: node3.")
+	checkWarns(t, records(counted, recorded), "")
+
+	checkSays(t, records(recorded, withoutNode3(recorded), "node3"), Final, "Node node3", "may lack its last records")
+	checkSays(t, records(recorded, withoutNode3(recorded), "node2"), Final, "Node node3", "")
+	checkSays(t, records(counted, withoutNode3(counted), "node3"), Final, "Node node3", "")
+}
+
+func TestRecordOfHiddenClientIsNotNamed(t *testing.T) {
+	whole := withSlot(healthy(2), func(slot *fsm.Slot) { slot.Isolated = true })
+	whole = withAccount(whole, "outsider", fsm.CryptoOfficer)
+	whole = withClient(whole, func(c *fsm.SigningClient) { c.Record = true })
+	seen := new(fsm.Views).For(whole, fsm.Actor{Kind: fsm.ByAccount, Name: "outsider"})
+	checkSays(t, compare(seen, whole), Next, "Client web", "")
+}

@@ -1,0 +1,462 @@
+// This file prepares the restore of a lost cluster on a node that belongs to none. It holds the uploaded backup, previews it, and
+// checks the recovery code and the passwords of the people who restore it.
+
+package restore
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/rehearse"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// An Upload holds a backup that was uploaded to a node without a cluster, and the recovery code that opens it.
+type Upload struct {
+	around UploadAround
+
+	mu   sync.Mutex // one step at a time
+	file *os.File   // unlinked
+	from *backup.File
+	own  string // see UseOwn
+
+	code *backup.Code // kept between two pages of a browser
+	view ClusterView
+	end  *time.Timer
+
+	rehearsal atomic.Bool // see ChooseRehearsal
+}
+
+// UploadAround holds the dependencies of an Upload on the node.
+type UploadAround struct {
+	Dir         string       // the node's data directory
+	PeerAddress string       // of the node
+	MayEnter    func() error // fails if the node belongs to a cluster
+
+	PasskeyDomain string // of the node
+
+	// HasHSM reports whether this machine has the admin token of the node that created a backup.
+	HasHSM func(context.Context, backups.Secrets) (bool, error)
+
+	// CheckSpare refuses a rehearsal on a machine that has an HSM of the real cluster.
+	CheckSpare func(context.Context, *rehearse.Real) error
+}
+
+// NewUpload returns an Upload that has no backup yet.
+func NewUpload(around UploadAround) *Upload { return &Upload{around: around} }
+
+// ClusterView describes the cluster that a backup would restore.
+type ClusterView struct {
+	Cluster  string    `json:"cluster"`
+	Node     string    `json:"node"` // the node that created the backup
+	Created  time.Time `json:"created"`
+	Program  string    `json:"program"`
+	Owner    string    `json:"owner"` // SHA-256 of the owner certificate
+	Nodes    []string  `json:"nodes,omitempty"`
+	Slots    []string  `json:"slots,omitempty"`
+	People   []Account `json:"people,omitempty"`
+	Keys     int       `json:"keys"`               // the number of keys that the cluster had; they are restored separately
+	SameHSM  bool      `json:"same_hsm"`           // this machine has the HSM of the node that created it
+	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
+	Approval *Approval `json:"approval,omitempty"` // the approval that the policy on accounts requires
+
+	Restorers fsm.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
+	Clients   []string      `json:"signing_clients,omitempty"` // they come back suspended
+
+	Rehearsal bool `json:"rehearsal,omitempty"` // the view is for a rehearsal, which has other obstacles
+}
+
+// Account is a person in a backup.
+type Account struct {
+	Name     string   `json:"name"`
+	FullName string   `json:"full_name,omitempty"`
+	Roles    []string `json:"roles"`
+	Disabled bool     `json:"disabled,omitempty"`
+}
+
+// Approval is the requirement of the policy on accounts, besides a security officer.
+type Approval struct {
+	Needs int    `json:"needs"`
+	Role  string `json:"role"`
+}
+
+// Credentials are the name and password of an account in a backup.
+type Credentials struct {
+	Name     string `json:"name"`
+	Password string `json:"password"`
+}
+
+// Take stores an uploaded backup and checks it as far as possible without the recovery code.
+func (u *Upload) Take(r io.Reader) (ClusterView, error) {
+	if err := u.around.MayEnter(); err != nil {
+		return ClusterView{}, err
+	}
+
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.forget()
+	f, size, err := backups.Hold(u.around.Dir, r)
+	if err != nil {
+		return ClusterView{}, err
+	}
+
+	if u.from, err = backup.Read(f, size); err != nil {
+		f.Close()
+		u.from = nil
+		return ClusterView{}, acts.Refusing(err)
+	}
+	u.file = f
+	return u.publicView(), nil
+}
+
+// Forget discards the backup and its recovery code.
+func (u *Upload) Forget() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.forget()
+}
+
+func (u *Upload) forget() {
+	if u.file != nil {
+		u.file.Close()
+	}
+	u.file = nil
+	u.from = nil
+	u.own = ""
+	u.view = ClusterView{}
+	u.forgetCode()
+}
+
+func (u *Upload) forgetCode() {
+	if u.code != nil {
+		u.end.Stop()
+		u.code.Clear()
+	}
+	u.code = nil
+}
+
+// ChooseRehearsal says whether Unlock previews a rehearsal. The choice outlasts uploads and codes.
+func (u *Upload) ChooseRehearsal(rehearsal bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.rehearsal.Swap(rehearsal) != rehearsal {
+		u.view = ClusterView{}
+		u.forgetCode()
+	}
+}
+
+// RehearsalChosen returns the last choice.
+func (u *Upload) RehearsalChosen() bool { return u.rehearsal.Load() }
+
+// unlockTimeout bounds how long Unlock keeps the recovery code.
+const unlockTimeout = 2 * time.Hour
+
+// Unlock is Preview for a browser: the next step, Begin, does not need the recovery code again.
+func (u *Upload) Unlock(ctx context.Context, code []byte) error {
+	kept, err := backup.ParseCode(code)
+	if err != nil {
+		clear(code)
+		return acts.Refusing(err)
+	}
+
+	v, err := u.preview(ctx, code, u.RehearsalChosen())
+	if err != nil {
+		kept.Clear()
+		return err
+	}
+
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.forgetCode()
+
+	u.code = kept
+	u.view = v
+	u.end = time.AfterFunc(unlockTimeout, func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.forgetCode()
+	})
+	return nil
+}
+
+// Unlocked returns the result of Unlock, and whether the recovery code is still kept.
+func (u *Upload) Unlocked() (ClusterView, bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.view, u.code != nil
+}
+
+// Begin checks the credentials, and calls begin with the recovery code of the unlocked backup.
+func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code []byte) error) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.code == nil {
+		return acts.Refuse("the recovery code was entered too long ago: enter it again")
+	}
+
+	code := u.code.Text()
+	c, err := u.unlock(code)
+	if c != nil {
+		defer c.clear()
+	}
+
+	if err == nil {
+		_, err = checkRestorers(ctx, c.State, who)
+	}
+	if err == nil {
+		err = begin(code)
+	}
+	if err != nil {
+		clear(code)
+	}
+	return err
+}
+
+// Restore opens the backup, checks the credentials and that the cluster is lost, and calls decide to commit the node to the restore.
+// The argument open of decide names the users who can log in afterwards.
+func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
+	return u.restore(ctx, code, who, false, decide)
+}
+
+// Rehearse is Restore beside the real cluster. It checks that this machine has none of its HSMs, and contacts none of its nodes.
+func (u *Upload) Rehearse(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
+	return u.restore(ctx, code, who, true, decide)
+}
+
+func (u *Upload) restore(ctx context.Context, code []byte, who []Credentials, rehearsal bool, decide func(*Contents, []string) error) error {
+	defer clear(code)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if err := u.around.MayEnter(); err != nil {
+		return err
+	}
+	if u.view.Rehearsal && !rehearsal {
+		return acts.Refuse("the plan is for a rehearsal: ask for a rehearsal too, or choose a real restore and read its plan")
+	}
+
+	c, err := u.unlock(code)
+	if c != nil {
+		defer c.clear()
+	}
+	if err != nil {
+		return err
+	}
+
+	if c.State.IsRehearsal() { // before the passwords, which cannot help
+		return errFromRehearsal
+	}
+
+	open, err := checkRestorers(ctx, c.State, who)
+	if err != nil {
+		return err
+	}
+	if err := u.obstacle(ctx, c.State, rehearsal); err != nil {
+		return err
+	}
+	if err := u.keep(c); err != nil {
+		return err
+	}
+	c.Decided = u.forget
+	return decide(c, open)
+}
+
+// publicView returns the unencrypted facts of the backup.
+func (u *Upload) publicView() ClusterView {
+	m := u.from.Manifest
+	return ClusterView{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program, Owner: identity.Fingerprint(u.from.Owner)}
+}
+
+// Current describes the uploaded backup, if there is one.
+func (u *Upload) Current() (ClusterView, bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.from == nil {
+		return ClusterView{}, false
+	}
+	return u.publicView(), true
+}
+
+// Contents holds the parts of a backup that the recovery code has verified.
+type Contents struct {
+	From    *backup.File
+	State   *fsm.State
+	Secrets backups.Secrets // of the node that created Own
+	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
+	Code    *backup.Code
+	Keys    []fsm.FoundKey // which backups have the keys
+
+	Decided func() // discards the upload once the node is committed to it
+}
+
+func (c *Contents) clear() {
+	c.Secrets.Clear()
+	if c.Code != nil {
+		c.Code.Clear()
+	}
+}
+
+// unlock opens a backup. The caller clears the result.
+func unlock(from *backup.File, typed []byte) (*Contents, error) {
+	if from == nil {
+		return nil, acts.Refuse("no backup was brought to this node, or it was too long ago: bring the file first")
+	}
+
+	c := &Contents{From: from, Own: from}
+	var err error
+	if c.Code, err = backup.ParseCode(typed); err != nil {
+		return c, acts.Refusing(err)
+	}
+	if err := from.Believe(c.Code); err != nil {
+		return c, acts.Refusing(err)
+	}
+	if c.State, err = readState(from, c.Code); err != nil {
+		return c, err
+	}
+	if err := readPart(from, backup.KindNode, c.Code, func(r io.Reader) error { return json.NewDecoder(r).Decode(&c.Secrets) }); err != nil {
+		return c, err
+	}
+
+	if m := from.Manifest; c.State.Cluster.ID != m.Cluster.ID || c.Secrets.Node != m.Node || c.State.Nodes[m.Node].Name == "" {
+		return c, acts.Refuse("the parts of the backup are not of one cluster and node: it cannot be restored")
+	}
+	return c, nil
+}
+
+// readState reads the state of the cluster in a backup.
+func readState(from *backup.File, code *backup.Code) (s *fsm.State, err error) {
+	err = readPart(from, backup.KindState, code, func(r io.Reader) error {
+		z, err := gzip.NewReader(r)
+		if err != nil {
+			return err
+		}
+		if s, err = fsm.ReadBackup(z); err != nil {
+			return err
+		}
+		return z.Close()
+	})
+	return s, err
+}
+
+// readPart passes a part of a backup to read, and then reads it to its end, where its digest is compared again.
+func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Reader) error) error {
+	p, err := from.Manifest.Part(kind)
+	if err != nil {
+		return acts.Refusing(err)
+	}
+
+	r, err := from.Open(p, code)
+	if err == nil {
+		err = read(r)
+	}
+	if err == nil {
+		_, err = io.Copy(io.Discard, r)
+	}
+	if err != nil {
+		return acts.Refuse("the part %s of the backup cannot be read: %w", kind, err)
+	}
+	return nil
+}
+
+// Preview describes what the uploaded backup would restore.
+func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) {
+	return u.preview(ctx, code, false)
+}
+
+func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (ClusterView, error) {
+	defer clear(code)
+	if err := u.around.MayEnter(); err != nil {
+		return ClusterView{}, err
+	}
+
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c, err := u.unlock(code)
+	if c != nil {
+		defer c.clear()
+	}
+	if err != nil {
+		return ClusterView{}, err
+	}
+
+	v := u.publicView()
+	v.Nodes = slices.Sorted(maps.Keys(c.State.Nodes))
+	v.Slots = slices.Sorted(maps.Keys(c.State.Slots))
+	for _, label := range v.Slots {
+		known := map[string]bool{}
+		for _, held := range c.State.Keys[label] {
+			for fp := range held.List().Fingerprints() {
+				known[fp] = true
+			}
+		}
+		v.Keys += len(known)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(c.State.Accounts)) {
+		a := c.State.Accounts[name]
+		who := Account{Name: name, FullName: a.FullName, Disabled: a.Disabled, Roles: []string{}}
+		for _, r := range a.Roles {
+			who.Roles = append(who.Roles, r.String())
+		}
+		v.People = append(v.People, who)
+	}
+
+	if p, ok := c.State.Policies["account.put"]; ok {
+		v.Approval = &Approval{p.Needs, p.Role}
+	}
+
+	v.Restorers = c.State.Restorers(nil)
+	v.Clients = slices.Sorted(maps.Keys(c.State.SigningClients))
+	v.Rehearsal = rehearsal
+	if !rehearsal && !c.State.IsRehearsal() {
+		v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
+	}
+	if err == nil {
+		err = u.obstacle(ctx, c.State, rehearsal)
+	}
+	if err != nil && !acts.IsRefusal(err) {
+		return v, err
+	} else if err != nil {
+		v.Obstacle = err.Error()
+	}
+	return v, nil
+}
+
+// checkRestorers checks the restorers' passwords against the backup, and that they can finish the restore.
+func checkRestorers(ctx context.Context, s *fsm.State, restorers []Credentials) ([]string, error) {
+	open := []string{}
+	for _, p := range restorers {
+		a, known := s.Accounts[p.Name]
+		right, err := people.Knows(ctx, a, p.Password)
+		if err != nil {
+			return nil, err
+		}
+		if !right || !known {
+			return nil, acts.Refuse("the account name %q or its password is wrong: enter the password that was valid at backup time", acts.Clipped(p.Name))
+		}
+		if a.MustChange {
+			return nil, acts.Refuse("the account %q had a temporary password when the backup was created, so it proves nothing", p.Name)
+		}
+		if !slices.Contains(open, p.Name) {
+			open = append(open, p.Name)
+		}
+	}
+
+	if why := s.CheckRestorers(open); why != nil {
+		return nil, acts.Refuse("%v", why) // invalid input, not a denial of access to the page
+	}
+	return open, nil
+}

@@ -1,0 +1,90 @@
+// Package strangers decides which backups in a destination show that another cluster with the same ID writes to it.
+//
+// Such a backup is signed by no member, and the audit chain has not passed through it. That is also true of the files that a restore, a
+// forced recovery or a rollback has left behind. Dates cannot tell the two apart, because each side has its own clock. But those files
+// are already there when a node first lists the destination afterwards, and those of a running cluster come later.
+package strangers
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// Lasts is how long a file counts after it was found. A destination may not allow deleting it, and a cluster that still runs adds more.
+const Lasts = 30 * 24 * time.Hour
+
+// A Backup is a verified backup of another cluster with the same ID.
+type Backup struct {
+	Name  string          `json:"name"` // of the file
+	Point fsm.BackupPoint `json:"point"`
+	Found time.Time       `json:"found"`
+}
+
+// A Record is what a node remembers about one destination.
+type Record struct {
+	Address string `json:"address"`
+	Cluster string `json:"cluster"` // the ID
+	Era     string `json:"era"`     // see fsm.State.Era
+
+	// The state from which the record was begun.
+	Generation string `json:"generation"`
+	Index      uint64 `json:"index"`
+
+	LeftBehind []string `json:"left_behind,omitempty"` // the sorted names of the files that were there when the era began
+	Found      []Backup `json:"found,omitempty"`
+}
+
+// Foreign reports whether a backup with the cluster's ID is neither signed by a member, nor part of the history of s.
+func Foreign(s *fsm.State, p fsm.BackupPoint) bool {
+	for _, n := range s.Nodes {
+		if n.Had(p.Key) {
+			return false
+		}
+	}
+	return !s.Includes(p.Generation, p.Seq, p.Hash)
+}
+
+// Ahead reports whether the record is from a later state than s, as on a node that has not read its log yet.
+func (r Record) Ahead(s *fsm.State) bool {
+	return s.Cluster.ID == "" || (r.Cluster == s.Cluster.ID && r.Generation == s.Cluster.Generation && r.Index > s.Index)
+}
+
+// For returns the record for a listing of the destination. That is a new one if the destination, the cluster or its era has changed.
+// unexplained names the listed files that are not known to be part of the history.
+func (r Record) For(s *fsm.State, address string, unexplained []string) Record {
+	if r.Address == address && r.Cluster == s.Cluster.ID && r.Era == s.Era() {
+		return r
+	}
+
+	r = Record{Address: address, Cluster: s.Cluster.ID, Era: s.Era(), Generation: s.Cluster.Generation, Index: s.Index}
+	if r.Era != "" { // before that, the cluster has left nothing behind
+		r.LeftBehind = slices.Sorted(slices.Values(unexplained))
+	}
+	return r
+}
+
+// Knows reports whether a file was left behind, or has been found already.
+func (r Record) Knows(name string) bool {
+	_, left := slices.BinarySearch(r.LeftBehind, name)
+	return left || slices.ContainsFunc(r.Found, func(b Backup) bool { return b.Name == name })
+}
+
+// Current returns the backups that count now, the furthest in their history first. Without a majority, s may only be behind, and lack
+// both a new member and its entries.
+func (r Record) Current(s *fsm.State, majority bool, now time.Time) []Backup {
+	if r.Cluster != s.Cluster.ID || s.IsRehearsal() {
+		return nil
+	}
+
+	list := slices.DeleteFunc(slices.Clone(r.Found), func(b Backup) bool {
+		behind := !majority && b.Point.Generation == s.Cluster.Generation && b.Point.Seq > fsm.LastAuditSeq(s)
+		return behind || now.Sub(b.Found) > Lasts || !Foreign(s, b.Point)
+	})
+	slices.SortFunc(list, func(a, b Backup) int {
+		return cmp.Or(cmp.Compare(b.Point.Seq, a.Point.Seq), cmp.Compare(b.Name, a.Name))
+	})
+	return list
+}

@@ -1,0 +1,66 @@
+package strangers
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+func cluster() *fsm.State {
+	return &fsm.State{Index: 9, Cluster: fsm.Info{ID: "id"}, Audit: []fsm.Entry{{Seq: 1, Hash: "one"}, {Seq: 2, Hash: "two"}},
+		Nodes: map[string]fsm.Node{"node1": {Key: "new", Past: []fsm.PastIdentity{{Key: "old"}}}}}
+}
+
+func TestWhichBackupsCount(t *testing.T) {
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	copied := fsm.BackupPoint{Key: "other", Generation: "copy", Seq: 2, Hash: "forked"}
+	for _, c := range []struct {
+		name     string
+		point    fsm.BackupPoint
+		age      time.Duration
+		majority bool
+		counts   bool
+	}{
+		{"a restored copy", copied, 0, true, true},
+		{"a restored copy, without a majority", copied, 0, false, true},
+		{"found long ago", copied, 2 * Lasts, true, false},
+		{"a member's earlier key", fsm.BackupPoint{Key: "old", Seq: 3}, 0, true, false},
+		{"a removed node", fsm.BackupPoint{Key: "other", Seq: 1, Hash: "one"}, 0, true, false},
+		{"a new node of cloned machines", fsm.BackupPoint{Key: "other", Seq: 3}, 0, true, true},
+		{"a new node that this one may have missed", fsm.BackupPoint{Key: "other", Seq: 3}, 0, false, false},
+	} {
+		r := Record{Cluster: "id", Found: []Backup{{Point: c.point, Found: now.Add(-c.age)}}}
+		if got := r.Current(cluster(), c.majority, now); (len(got) == 1) != c.counts {
+			t.Errorf("%s: %v", c.name, got)
+		}
+	}
+
+	s := cluster()
+	s.Backup.After = &fsm.Restored{Rehearsal: true}
+	if got := (Record{Cluster: "id", Found: []Backup{{Point: copied, Found: now}}}).Current(s, true, now); len(got) > 0 {
+		t.Errorf("a rehearsal: %v", got)
+	}
+}
+
+func TestOnlyTheFirstListingOfAnEraIsLeftBehind(t *testing.T) {
+	s := cluster()
+	r := Record{}.For(s, "/nas", []string{"a"})
+	if r.Knows("a") {
+		t.Error("a cluster that was never restored has left a file behind")
+	}
+
+	s.Cluster.Generation = "restored"
+	r = r.For(s, "/nas", []string{"b", "a"}).For(s, "/nas", []string{"a", "b", "c"})
+	if !r.Knows("a") || !r.Knows("b") || r.Knows("c") {
+		t.Errorf("left behind: %v", r.LeftBehind)
+	}
+
+	if r.Ahead(s) {
+		t.Error("the record is ahead of its own state")
+	}
+	s.Index--
+	if !r.Ahead(s) {
+		t.Error("an earlier state could begin the record again")
+	}
+}

@@ -1,0 +1,81 @@
+package acts_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// A cutReplica is cut off from its leader, and learns that only from a command that fails.
+type cutReplica struct {
+	acts.Replica
+	answer  fsm.Code
+	arrives bool // the command is applied, and only the answer is lost
+	noticed bool
+}
+
+func (r *cutReplica) Status() cluster.Status { return cluster.Status{Quorum: !r.noticed} }
+
+func (r *cutReplica) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+	r.noticed = true
+	if r.arrives {
+		if _, err := r.Replica.Apply(ctx, cmd, actor); err != nil {
+			return 0, err
+		}
+	}
+	return 0, fsm.Errorf(r.answer, "cut off")
+}
+
+func TestActOnNodeThatWasJustCutOff(t *testing.T) {
+	t.Parallel()
+	stranger := fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}
+	for name, c := range map[string]struct {
+		replica cutReplica
+		actor   fsm.Actor
+		runs    int
+		results []string // in the audit log
+	}{
+		"no leader":         {cutReplica{answer: fsm.NoLeader}, nodetest.Console, 1, []string{fsm.Started, fsm.Done}},
+		"lost request":      {cutReplica{answer: fsm.Uncertain}, nodetest.Console, 1, []string{fsm.Started, fsm.Done}},
+		"lost answer":       {cutReplica{answer: fsm.Uncertain, arrives: true}, nodetest.Console, 1, []string{fsm.Started, fsm.Started, fsm.Done, fsm.Refused}},
+		"refused by leader": {cutReplica{answer: fsm.Denied}, nodetest.Console, 0, nil},
+		"not authorized":    {cutReplica{answer: fsm.Uncertain}, stranger, 0, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := nodetest.Host(t)
+			c.replica.Replica = h.Cluster
+			h.Cluster = &c.replica
+
+			runs := 0
+			act := acts.Act{Actor: c.actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+			err := h.Acts.DoLocally(t.Context(), act, func() error {
+				runs++
+				return nil
+			})
+			if runs != c.runs || (runs == 1 && err != nil) || (runs == 0 && !errors.Is(err, fsm.Denied)) {
+				t.Fatalf("it ran %d times: %v", runs, err)
+			}
+
+			h.Cluster = c.replica.Replica
+			if err := h.Acts.FlushOnce(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+
+			var results []string
+			for _, e := range h.State().Audit {
+				if e.Act == act.Name {
+					results = append(results, e.Result)
+				}
+			}
+			if !slices.Equal(results, c.results) {
+				t.Errorf("the audit log has %v, want %v", results, c.results)
+			}
+		})
+	}
+}

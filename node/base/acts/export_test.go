@@ -1,0 +1,30 @@
+package acts
+
+import (
+	"context"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// Offline leaves in the outbox what DoLocally leaves of an act that has ended.
+func (a *Recorder) Offline(act Act, end *fsm.EndAct) error {
+	a.mu.Lock()
+	a.own[end.ID] = end
+	a.mu.Unlock()
+	if err := a.enqueue(outboxRecord{Begin: act.Begin(end.ID), Actor: act.Actor}); err != nil {
+		return err
+	}
+	return a.LateEnd(act.Actor, end)
+}
+
+// CutOff leaves in the outbox what a node leaves that was killed in the middle of an act.
+func (a *Recorder) CutOff(act Act, id string) error {
+	return a.enqueue(outboxRecord{Begin: act.Begin(id), Actor: act.Actor})
+}
+
+// LateEnd leaves the end of an act in the outbox.
+func (a *Recorder) LateEnd(actor fsm.Actor, end *fsm.EndAct) error {
+	return a.enqueue(outboxRecord{End: end, Actor: actor})
+}
+
+func (a *Recorder) FlushOnce(ctx context.Context) error { return a.flushOnce(ctx) }

@@ -1,0 +1,105 @@
+// Package local lets an action add consequences to its review that the replicated state does not show, such as what a token or an
+// uploaded file contains. It is apart from package review, so that any part of a node can import it.
+package local
+
+import (
+	"context"
+	"sync"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// A Kind is a kind of consequence, as in package review.
+type Kind string
+
+// Kinds of consequences.
+const (
+	Access   Kind = "access"
+	Programs Kind = "programs"
+	Keys     Kind = "keys"
+	Final    Kind = "final"
+	Next     Kind = "next"
+)
+
+// A Consequence is an effect of an action that only the acting node knows.
+type Consequence struct {
+	Kind    Kind
+	Subject string // whom or what it affects
+	Text    string // sentences; the last full stop is optional
+
+	Field     string // the JSON field with which a request without a review confirms it; empty if it needs none
+	Confirmed bool   // the request has set that field
+}
+
+// A List collects the consequences of one request, until its review takes them.
+type List struct {
+	mu    sync.Mutex
+	items []Consequence
+	steps []fsm.Command
+	taken bool
+}
+
+type listKey struct{}
+
+// Collect returns a context in which Show adds to a new List.
+func Collect(ctx context.Context) (context.Context, *List) {
+	l := new(List)
+	return context.WithValue(ctx, listKey{}, l), l
+}
+
+// Take returns the consequences and the announced commands. The List accepts none after that.
+func (l *List) Take() ([]Consequence, []fsm.Command) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.taken = true
+	return l.items, l.steps
+}
+
+// Show adds consequences to the review of a request. If it returns true, the next command of the request runs only after a person has
+// confirmed them. It returns false if the request has no review, or is past it.
+func Show(ctx context.Context, list ...Consequence) bool {
+	l, _ := ctx.Value(listKey{}).(*List)
+	if l == nil {
+		return false
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if !l.taken {
+		l.items = append(l.items, list...)
+	}
+	return !l.taken
+}
+
+// Announce names the commands of a request that has several. Its review, at the first one, then covers them all.
+func Announce(ctx context.Context, steps ...fsm.Command) {
+	l, _ := ctx.Value(listKey{}).(*List)
+	if l == nil {
+		return
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.steps = append(l.steps, steps...)
+}
+
+// Confirm is Show for consequences that nobody may cause unknowingly. A request without a review is refused unless it has set their fields.
+func Confirm(ctx context.Context, list ...Consequence) error {
+	if Show(ctx, list...) {
+		return nil
+	}
+	return Refusal(list...)
+}
+
+// Refusal returns the refusal that names each field which the request has not set, or nil.
+func Refusal(list ...Consequence) error {
+	var u acts.Unconfirmed
+	for _, c := range list {
+		u.Unless(c.Confirmed || c.Field == "", c.Field, c.Text)
+	}
+	return u.Refusal()
+}

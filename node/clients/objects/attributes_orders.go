@@ -1,0 +1,108 @@
+// This file carries out the orders to change attributes of keys that wait for this node.
+
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
+)
+
+// dueAttributes returns the orders that this node can carry out now, by key. An order waits for a key that only other nodes have, because
+// it may arrive in a package that is older than the change. For a key that no node has any more, the order is due, so that it ends.
+func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]fsm.AttributeOrder {
+	mine := s.Keys[slot][o.h.Name()]
+	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
+
+	due := map[string]fsm.AttributeOrder{}
+	for fingerprint, order := range mine.Attributes {
+		_, exists := v.reportedKey(fingerprint)
+		if (mine.List().Has(fingerprint) || !exists) && !v.staysRefused(fingerprint) {
+			due[fingerprint] = order
+		}
+		if len(due) == hsm.MaxBatch {
+			break
+		}
+	}
+	return due
+}
+
+// applyAttributes changes the token, and reports the orders that are done.
+func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.Token, orders map[string]fsm.AttributeOrder) error {
+	if len(orders) == 0 {
+		return nil
+	}
+
+	fingerprints := slices.Sorted(maps.Keys(orders))
+	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.change-here", Object: "slot/" + slot,
+		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
+		Scope:  fsm.NewScope(nil, fingerprints...)}
+
+	return o.h.Acts.Do(ctx, act, func() error {
+		objects, err := token.Objects(ctx, 0, false)
+		if err != nil {
+			return err
+		}
+
+		var done []uint64
+		var failed error
+		for _, fingerprint := range fingerprints {
+			err := o.obeyAttributes(ctx, slot, token, objects, fingerprint, orders[fingerprint])
+			if err == nil {
+				done = append(done, orders[fingerprint].Index)
+			}
+			failed = errors.Join(failed, err)
+		}
+
+		// The worker has read the usages back. A listing could not tell more, since a module need not store the other attributes.
+		return o.reportDone(ctx, slot, failed, func(hsm.Objects) ([]uint64, string) { return done, "" })
+	})
+}
+
+// obeyAttributes carries out one order for each object of its key: a token can have a key twice.
+func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.Token, objects hsm.Objects, fingerprint string, order fsm.AttributeOrder) error {
+	var changes []hsm.AttributeChange
+	for _, k := range objects.Keys {
+		if keyforms.Fingerprint(k) == fingerprint {
+			changes = append(changes, attributeChangeOf(k, order))
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+
+	refusal := o.setAllOnToken(ctx, slot, token, changes)
+	if order.Revoke == 0 || !keepsUsages(refusal) {
+		return refusal
+	}
+
+	// The rest of the order does not depend on the usages.
+	for i := range changes {
+		changes[i].Revoke = 0
+	}
+	if err := o.setAllOnToken(ctx, slot, token, changes); err != nil {
+		return err
+	}
+
+	o.rememberRefusal(order.Index, refusedOrder{slot: slot, key: fingerprint, cause: acts.Line(refusal.Error())})
+	return refusal
+}
+
+// setAllOnToken returns the first error of the changes.
+func (o *Objects) setAllOnToken(ctx context.Context, slot string, token *hsm.Token, changes []hsm.AttributeChange) error {
+	changed, err := o.setOnToken(ctx, slot, token, changes)
+	for _, c := range changed {
+		if c.Err != nil {
+			return c.Err
+		}
+	}
+	return err
+}

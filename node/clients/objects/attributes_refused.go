@@ -1,0 +1,78 @@
+// An HSM may refuse for good to take a usage from a key. The order then stays, because it keeps the node from serving that usage. This
+// file remembers such orders, so that the node does not fill the audit log with further attempts. It tries again for a new order, and after
+// a restart.
+
+package objects
+
+import (
+	"errors"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// A refusedOrder has been carried out, except for the usages.
+type refusedOrder struct {
+	slot  string
+	key   string // fingerprint
+	cause string
+}
+
+// refusedOrders has them by index. It is replaced, and never changed.
+type refusedOrders map[uint64]refusedOrder
+
+// keepsUsages reports whether an error means that another attempt would not clear the usages either: the module has refused the change, or
+// has ignored it without an error of its own.
+func keepsUsages(err error) bool {
+	e, fromHSM := errors.AsType[*hsm.Error](err)
+	if !fromHSM {
+		return false
+	}
+	return e.Code == hsm.Unsupported || (e.Code == hsm.Device && e.RV == 0)
+}
+
+// refusals returns the refused orders, including some that have ended since.
+func (o *Objects) refusals() refusedOrders {
+	refused, _ := o.refused.Load().(refusedOrders)
+	return refused
+}
+
+// waitingRefusals returns the refused orders that the state still has.
+func (o *Objects) waitingRefusals(s *fsm.State) refusedOrders {
+	waiting := refusedOrders{}
+	for index, r := range o.refusals() {
+		if s.Keys[r.slot][o.h.Name()].Attributes[r.key].Index == index {
+			waiting[index] = r
+		}
+	}
+	return waiting
+}
+
+func (o *Objects) rememberRefusal(index uint64, r refusedOrder) {
+	o.refusing.Lock()
+	defer o.refusing.Unlock()
+
+	refused := o.waitingRefusals(o.h.State())
+	refused[index] = r
+	o.refused.Store(refused)
+}
+
+// staysRefused reports whether this node's HSM has refused the order for a key, and the key still has such a usage. Somebody may have cleared
+// it with the HSM's own tools, or destroyed the key.
+func (v *clientView) staysRefused(fingerprint string) bool {
+	mine := v.inventories()[v.node]
+	order := mine.Attributes[fingerprint]
+	_, refused := v.refused[order.Index]
+	return refused && coverage.UsagesOf(mine.List().Get(fingerprint))&hsm.Usage(order.Revoke) != 0
+}
+
+// descriptionPending reports whether a node has yet to change the subject or the dates of a key. An order that only takes usages does not make
+// a listing outdated, because the listing leaves them out.
+func (v *clientView) descriptionPending(node, fingerprint string) bool {
+	order := v.inventories()[node].Attributes[fingerprint]
+	if _, refused := v.refused[order.Index]; refused && node == v.node {
+		return false
+	}
+	return len(order.Key)+len(order.Public) > 0
+}

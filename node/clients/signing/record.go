@@ -1,0 +1,306 @@
+package signing
+
+import (
+	"bytes"
+	"cmp"
+	"crypto"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
+	"go.etcd.io/bbolt"
+)
+
+// A client with a record gets a result only after this node has stored that use on its disk.
+
+// An operation describes a use of a key, for its count or its record.
+type operation struct {
+	tally  tallyKey // without the client
+	scheme p11client.Scheme
+	then   p11client.Scheme // with which an unwrapped key is used
+
+	// The audit log gets their digests, against which its readers could test guesses. So leave out plaintexts, MACs and their messages, and
+	// shared secrets.
+	input, result []byte
+}
+
+// record returns the record of the operation.
+func (o operation) record(c fsm.SigningClient, key fsm.Held, now time.Time) *fsm.KeyUse {
+	u := &fsm.KeyUse{Time: stamp(now), Client: c.Name, Slot: c.Slot, Key: key.Fingerprint, Label: auditLabel(key.Label),
+		Operation: cmp.Or(o.tally.operation, fsm.Signatures), Mechanism: string(o.scheme)}
+	if o.tally.decrypted {
+		u.Operation = fsm.Decryptions
+	}
+	if o.then != "" {
+		u.Mechanism += " for " + string(o.then)
+	}
+
+	if u.Operation == fsm.Signatures {
+		u.Digest = hex.EncodeToString(signedDigest(o.scheme, o.input, o.result))
+	}
+	if u.Digest == "" && len(o.input) > 0 {
+		u.Input = acts.DigestHex(o.input)
+	}
+	if len(o.result) > 0 {
+		u.Result = acts.DigestHex(o.result)
+	}
+	return u
+}
+
+// signedDigest returns the digest in the data of a signature, which people can compare with that of a file. It is nil for other data.
+func signedDigest(scheme p11client.Scheme, data, signature []byte) []byte {
+	for _, hash := range []crypto.Hash{crypto.SHA1, crypto.SHA224, crypto.SHA256, crypto.SHA384, crypto.SHA512} {
+		if len(data) < hash.Size() {
+			break
+		}
+
+		digest := data[len(data)-hash.Size():]
+		switch scheme {
+		case p11client.ECDSA, p11client.RSAPSS:
+			if len(data) == len(digest) {
+				return digest
+			}
+		case p11client.RSAPKCS1:
+			if bytes.Equal(data, hsm.DigestInfo(hash, digest)) {
+				return digest
+			}
+		}
+	}
+
+	// ECDSA ignores leading zeros, and all beyond the size of the curve. So a client could pad a digest to keep it out of the record.
+	if scheme == p11client.ECDSA {
+		return data[:min(len(data), len(signature)/2, crypto.SHA512.Size())]
+	}
+	return nil
+}
+
+// maxWaiting is the length of the outbox at which a node stops recording: ten days at its limit, in about 25 MB.
+const maxWaiting = 10 * fsm.MaxNodeRecords
+
+var errOutboxFull = fmt.Errorf("%d records wait for a majority of the nodes already", maxWaiting)
+
+// An allowance counts the records of one day in UTC. It is stored with each record.
+type allowance struct {
+	Until   time.Time      `json:"until"` // the end of the day
+	Last    time.Time      `json:"last"`  // of the last record
+	All     int            `json:"all"`
+	Clients map[string]int `json:"clients"`
+
+	Reached map[string]time.Time `json:"reached,omitempty"` // when a client has reached its limit
+}
+
+// on returns a if now is in its day, and otherwise an unused allowance.
+func (a allowance) on(now time.Time) allowance {
+	const day = 24 * time.Hour
+	if until := now.UTC().Truncate(day).Add(day); !until.Equal(a.Until) {
+		return allowance{Until: until}
+	}
+	return a
+}
+
+// plus returns the allowance after one more record, and the limits that this reaches.
+func (a allowance) plus(client string, now time.Time) (next allowance, reached []fsm.UseItem) {
+	next = allowance{Until: a.Until, Last: now, All: a.All + 1, Clients: map[string]int{}, Reached: map[string]time.Time{}}
+	maps.Copy(next.Clients, a.Clients)
+	maps.Copy(next.Reached, a.Reached)
+	next.Clients[client]++
+
+	if next.Clients[client] == fsm.MaxClientRecords {
+		next.Reached[client] = now
+		reached = append(reached, fsm.UseItem{Limit: &fsm.UseLimit{Client: client, Until: a.Until}})
+	}
+	if next.All == fsm.MaxNodeRecords {
+		reached = append(reached, fsm.UseItem{Limit: &fsm.UseLimit{Until: a.Until}})
+	}
+	return next, reached
+}
+
+// exhausted says which limit keeps a client from further uses, or returns "".
+func (a allowance) exhausted(client string) string {
+	switch {
+	case a.All >= fsm.MaxNodeRecords:
+		return fmt.Sprintf("its clients have reached the limit of %d recorded uses a day, which starts again at %s", fsm.MaxNodeRecords, formatMinute(a.Until))
+	case a.Clients[client] >= fsm.MaxClientRecords:
+		return fmt.Sprintf("the client %s has reached the limit of %d recorded uses a day, which starts again at %s",
+			client, fsm.MaxClientRecords, formatMinute(a.Until))
+	}
+	return ""
+}
+
+// A recorder holds what a node knows about its records. The allowance is only on the disk.
+type recorder struct {
+	added chan struct{} // wakes the loop that delivers the outbox
+
+	mu      sync.Mutex
+	failure error // of the last write, until one succeeds
+	since   time.Time
+}
+
+func (r *recorder) setFailure(err error, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failure == nil {
+		r.since = now
+	}
+	r.failure = err
+}
+
+func (r *recorder) lastFailure() (since time.Time, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.since, r.failure
+}
+
+// limitError refuses a client that has no records left today. Like a rate limit, it lets an agent ask other nodes.
+func (s *Signing) limitError(a allowance, client string, now time.Time) error {
+	why := a.exhausted(client)
+	if why == "" {
+		return nil
+	}
+
+	e := fail(http.StatusTooManyRequests, string(p11client.Throttled), "%s refuses, because %s", s.h.Name(), why)
+	e.Retry = a.Until.Sub(now)
+	return e
+}
+
+// storeError refuses a use whose record cannot be stored.
+func (s *Signing) storeError(client string, err error) error {
+	e := fail(http.StatusServiceUnavailable, string(p11client.Unavailable), "%s refuses, because it must record each use by the client %s, and cannot: %s",
+		s.h.Name(), client, err)
+	e.Retry = storeEvery
+	return e
+}
+
+// mayRecord refuses a use before it reaches the HSM, if its record is known to be impossible. Otherwise a client could still learn, without
+// a record, whether a ciphertext decrypts.
+func (s *Signing) mayRecord(c fsm.SigningClient) error {
+	if !c.Record {
+		return nil
+	}
+
+	_, failure := s.records.lastFailure()
+	a, err := load[allowance](s, allowanceKey)
+	if err := cmp.Or(failure, err); err != nil {
+		return s.storeError(c.Name, err)
+	}
+
+	now := s.h.Now()
+	return s.limitError(a.on(now), c.Name, now)
+}
+
+// record stores a use durably, or returns the error that the client gets instead of the result.
+func (s *Signing) record(u *fsm.KeyUse) error {
+	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error {
+		a, err := getJSON[allowance](b, allowanceKey)
+		if err != nil {
+			return err
+		}
+
+		now := s.h.Now() // in the transaction, so that a late request cannot bring back the previous day
+		a = a.on(now)
+		if err := cmp.Or(s.limitError(a, u.Client, now), checkRoom(b)); err != nil {
+			return err
+		}
+
+		a, reached := a.plus(u.Client, now)
+		if err := s.enqueue(b, append([]fsm.UseItem{{Use: u}}, reached...)); err != nil {
+			return err
+		}
+		return putJSON(b, allowanceKey, a)
+	})
+	if limit, is := errors.AsType[*Error](err); is {
+		return limit
+	}
+	if err != nil {
+		s.h.Log.Error("a use of a key cannot be recorded, and is refused", "client", u.Client, "error", err)
+		s.records.setFailure(err, time.Now())
+		return s.storeError(u.Client, err)
+	}
+
+	select {
+	case s.records.added <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+func checkRoom(uses *bbolt.Bucket) error {
+	if waiting(uses) >= maxWaiting {
+		return errOutboxFull
+	}
+	return nil
+}
+
+// retryRecords ends a failure once the outbox and the disk have room.
+func (s *Signing) retryRecords() {
+	if _, failure := s.records.lastFailure(); failure != nil {
+		s.records.setFailure(s.probeRoom(), time.Now())
+	}
+}
+
+// probeSize is more than the pages that one record changes.
+const probeSize = 32 << 10
+
+// probeRoom writes more than a record, and deletes it. An empty transaction would succeed on a full disk, because it reuses free pages.
+func (s *Signing) probeRoom() error {
+	err := s.h.Store.UpdateUses(func(uses *bbolt.Bucket) error {
+		if err := checkRoom(uses); err != nil {
+			return err
+		}
+
+		probe, err := uses.CreateBucketIfNotExists(probeKey)
+		if err != nil {
+			return err
+		}
+		return probe.Put(probeKey, make([]byte, probeSize))
+	})
+	if err != nil {
+		return err
+	}
+
+	return s.h.Store.UpdateUses(func(uses *bbolt.Bucket) error { return uses.DeleteBucket(probeKey) })
+}
+
+// Unrecordable says why this node refuses clients with a record now, for its alerts.
+func (s *Signing) Unrecordable() (list []acts.Overdue) {
+	var recorded []string
+	for name, c := range s.h.State().SigningClients {
+		if c.Record {
+			recorded = append(recorded, name)
+		}
+	}
+	if len(recorded) == 0 {
+		return nil
+	}
+
+	if since, err := s.records.lastFailure(); err != nil {
+		return []acts.Overdue{{What: fsm.ActUse, Since: since.UTC(), Why: acts.Line(err.Error()), Cause: acts.CauseNode}}
+	}
+
+	a, _ := load[allowance](s, allowanceKey) // the next use reports an error
+	a = a.on(s.h.Now())
+	if why := a.exhausted(""); why != "" {
+		return []acts.Overdue{{What: fsm.ActUseLimit, Since: a.Last.UTC(), Why: why, Cause: acts.CauseNode}}
+	}
+
+	slices.Sort(recorded)
+	for _, name := range recorded {
+		if why := a.exhausted(name); why != "" {
+			list = append(list, acts.Overdue{What: fsm.ActUseLimit, Name: name, Since: a.Reached[name].UTC(), Why: why, Cause: acts.CauseNode})
+		}
+	}
+	return list
+}
+
+// auditLabel returns the label of a key as the audit log takes it.
+func auditLabel(label string) string { return text.Sanitize(cmp.Or(label, "without a label"), 200) }

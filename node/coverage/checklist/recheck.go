@@ -1,0 +1,99 @@
+package checklist
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
+)
+
+// recheckRules has the items after a forced recovery or a rollback. The state says which of them are open.
+var recheckRules = []rule{
+	{fsm.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
+	{fsm.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
+	{fsm.ItemCards, "Smart cards", "The smart cards for backups were checked.", inputs.cards},
+	{fsm.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
+}
+
+// Current returns the checklist of the last restore, after the items of a forced recovery or rollback that is later or not finished.
+// It has no items if none of them has happened.
+func Current(s *fsm.State, running []string) (l List) {
+	r := s.Backup.Recheck
+	if Exists(s) {
+		l = Of(s, running)
+	}
+	if len(r.Open) == 0 && !r.Time.After(l.Restored) {
+		return l
+	}
+	l.Recovered = r.Time
+	l.Finished = time.Time{}
+	l.Items = append(Rechecks(s), l.Items...)
+	l.Open += len(r.Open)
+	return l
+}
+
+// Rechecks returns the items of the last forced recovery or rollback.
+func Rechecks(s *fsm.State) (items []Item) {
+	recheck := s.Backup.Recheck
+	for _, r := range recheckRules {
+		if !slices.Contains(recheck.Items, r.name) {
+			continue
+		}
+		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: dismissalsOf(recheck.Dismissed, r.name)}
+		if recheck.Asks(r.name) {
+			item.State = Open
+			item.Left, item.Summary = r.left(inputs{s: s})
+		} else if len(item.Dismissals) > 0 {
+			item.State = Dismissed
+		}
+		items = append(items, item)
+	}
+
+	return items
+}
+
+// Confirmable reports whether dismissing is the normal end of the item, because Keyferry cannot check it.
+func (i Item) Confirmable() bool {
+	return slices.Contains([]string{fsm.ItemOwner, fsm.ItemChanges, fsm.ItemCards, fsm.ItemPeople}, i.Name)
+}
+
+func (f inputs) changes() (tasks []Task, summary string) {
+	rollback := f.s.Backup.Rollback
+	advice := "Restore the cluster from this backup, or restore its keys and repeat the other changes. "
+	if after := f.s.Backup.After; after != nil && after.Time.After(rollback.Time) {
+		advice = "The cluster was restored from the history that lacks its changes. Restore its keys, and repeat the other changes that you need. "
+	}
+
+	return []Task{
+		{Name: rollback.Later.File, Need: Check, Text: advice + `If an HSM still has a newer slot, take that back with "keyferry slots restore-code".`},
+		{Name: "Access", Need: Check, Text: "Clients, API tokens and nodes that were removed since the snapshot work again. Remove them again."},
+		{Name: "CRLs", Need: Check, Text: "A CA key signs none until you import its last published CRL, or confirm that there is no later one."},
+	}, "A stored backup has changes that the cluster has lost."
+}
+
+func (f inputs) code() (tasks []Task, summary string) {
+	c := f.s.Backup.Code
+	task := Task{Name: "Check value " + fsm.CheckValue(c.Digest()), Need: EnterCode,
+		Text: fmt.Sprintf("Backups need the code of %s. Enter it, or replace it if it was replaced since then.", c.Set.UTC().Format(time.DateOnly))}
+	return []Task{task}, "The recovery code may be an earlier one, so backups do not count until it is entered."
+}
+
+func (f inputs) cards() (tasks []Task, summary string) {
+	for _, k := range f.s.Backup.Cards.Known {
+		if k.Share > 0 && !k.Lost {
+			tasks = append(tasks, Task{Name: k.Holder, Need: Check, Text: "Check that this person still has the card " + k.Check() + "."})
+		}
+	}
+	tasks = append(tasks, Task{Name: "All cards", Need: Check, Text: "Run a drill with them, or choose the cards again if they have changed."})
+	return tasks, "The smart cards may be earlier ones, so backups do not count until they are checked."
+}
+
+func (f inputs) people() (tasks []Task, summary string) {
+	enabled := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Accounts)), func(name string) bool { return f.s.Accounts[name].Disabled })
+	task := Task{Name: fmt.Sprintf("%s (%s)", text.Plural(len(enabled), "account"), some(enabled)), Need: Check,
+		Text: "Remove the people who have left. Repeat recent changes to roles, passwords, second factors and policies."}
+	return []Task{task}, "Removed accounts, earlier roles and earlier passwords may work again."
+}

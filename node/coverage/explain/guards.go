@@ -1,0 +1,114 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/text"
+)
+
+// This file describes effects on the guards of keys that a comparison of grants does not show.
+
+// addForgottenGuards adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
+// compared with nothing.
+func addForgottenGuards(sh *sectionBuilder, s *fsm.State, a fsm.Approval) {
+	c, forgets := a.Asks().(*fsm.ForgetSlot)
+	if !forgets {
+		return
+	}
+
+	h := heading{title: "Keys that come back from slot " + c.Slot}
+	sh.add(h, phrase{who: "Any crypto officer who brings them back",
+		how: "Can put the removed tokens or their keys into a slot without the following protections."})
+	for _, slot := range slotsWithLabel(s, c.Slot) {
+		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
+			sh.add(h, phrase{who: "Given up: the purposes and accounts of the removed slot", how: describePartition(slot.Partition)})
+		}
+		if _, current := s.Slots[c.Slot]; slot.Isolated && !current {
+			sh.add(h, phrase{who: "Given up: the isolation of the removed slot",
+				how: "Everybody with a role will see its audit entries and what is left of its keys."})
+		}
+		if len(slot.Policies) > 0 && slot.ID() != s.Slots[c.Slot].ID() {
+			sh.add(h, phrase{who: "Given up: the own policies of the removed slot", how: "Only those of the cluster will apply."})
+		}
+
+		for _, t := range slot.Former.Tokens {
+			how := "It was in " + t.Mode + " mode"
+			if t.Kept {
+				how = "It was in stored mode"
+			}
+			if t.Level > fsm.LevelSoftware {
+				how += fmt.Sprintf(", with security level %d", t.Level)
+			}
+			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
+		}
+
+		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
+			if k := slot.Former.Keys[fp]; k.Use != "" {
+				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."},
+					cmp.Or(k.Label, fmt.Sprintf("%.16s", fp)))
+			}
+		}
+	}
+}
+
+// slotsWithLabel returns the removed slots with a label, and then the current one, which may be empty.
+func slotsWithLabel(s *fsm.State, label string) (list []fsm.Slot) {
+	for _, id := range slices.Sorted(maps.Keys(s.Removed)) {
+		if s.Removed[id].Label == label {
+			list = append(list, s.Removed[id])
+		}
+	}
+	return append(list, s.Slots[label])
+}
+
+func describePartition(p fsm.Partition) string {
+	var uses []string
+	for _, use := range p.Uses {
+		uses = append(uses, cmp.Or(useWords[use], use))
+	}
+	accounts := "all"
+	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
+		accounts = cmp.Or(text.And(p.Selected), "none")
+	}
+	return "Purposes: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
+}
+
+// TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
+func TakesOver(before, after fsm.Slot) string {
+	if before.Partition.Version > 0 || after.Partition.Version == 0 {
+		return ""
+	}
+	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describePartition(after.Partition)
+	if a := after.Partition.Accounts; a == fsm.SelectedAccounts || a == fsm.NoAccounts {
+		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
+	}
+	return text
+}
+
+// KeepsCodes says which codes an application still knows after a change has taken them from it; empty if it loses none. after is
+// empty for an application that is removed.
+func KeepsCodes(before, after fsm.App) string {
+	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
+	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || (before.Delivery.Manual && !after.Delivery.Manual))
+	slots := slices.DeleteFunc(slices.Clone(before.Slots), func(label string) bool { return !fewerNodes && !fewerCodes && slices.Contains(after.Slots, label) })
+	if len(slots) == 0 {
+		return ""
+	}
+
+	which := "slots " + text.And(slots)
+	label := "SLOT"
+	if len(slots) == 1 {
+		which = "slot " + slots[0]
+		label = slots[0]
+	}
+	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
+		"Do that on each node where it ran: replace a generated code (keyferry slots rotate-code %s), or change a code that people have.", before.Name, which, label)
+}
+
+// AllNeeded is the warning for a slot whose threshold equals the number of its custodians.
+const AllNeeded = "Every custodian is needed. If one of them loses their passphrase or only card, the slot cannot be activated again, " +
+	"and its keys must come from a backup. Name more custodians than are needed."

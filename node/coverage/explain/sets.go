@@ -1,0 +1,39 @@
+package explain
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// A BrokenSet is the set of policies of a slot that one person could get around, because a policy elsewhere has ended.
+type BrokenSet struct{ Slot, Why string }
+
+// escrowGap does not name the other slot, which may be isolated.
+const escrowGap = "its keys are in escrow, and one person could take them through the slot that has the master escrow key. " +
+	"To prevent that, first switch the two-person rule on for the slot with the master key"
+
+// BrokenSets returns the sets of slots that hold in before, and not in after. It conceals the labels that are hidden.
+func BrokenSets(before, after *fsm.State, hidden access.Hidden) (list []BrokenSet) {
+	before = before.Whole()
+	after = after.Whole()
+	for _, label := range fsm.SlotsUnderSet(after) {
+		gap := fsm.SetGap(after, label)
+		if gap == nil || fsm.SetGap(before, label) != nil {
+			continue
+		}
+
+		broken := BrokenSet{Slot: label, Why: escrowGap}
+		if !fsm.GuardsNodes(after) {
+			broken.Why = fsm.AsError(gap).Message
+		}
+		if hidden.Slot(label) {
+			broken.Slot = access.Concealed
+		}
+		if !slices.Contains(list, broken) {
+			list = append(list, broken)
+		}
+	}
+	return list
+}

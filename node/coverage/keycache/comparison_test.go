@@ -1,0 +1,67 @@
+package keycache
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// A scan compares the keys that have changed on either side, until the two agree, and no others.
+func TestComparison(t *testing.T) {
+	token := map[string]fsm.Held{}
+	for i := range 1000 {
+		token[strconv.Itoa(i)] = fsm.Held{Fingerprint: strconv.Itoa(i)}
+	}
+
+	var c Comparison
+	var pinned []string
+	inv := fsm.Inventory{Keys: maps.Clone(token)}
+	scan := func(when string, want ...string) {
+		t.Helper()
+		found, listed := c.Open(token, inv, pinned)
+		report := &fsm.ReportKeys{}
+		for fp, h := range found {
+			if h != listed[fp] {
+				report.Put = append(report.Put, h)
+			}
+		}
+		c.Settle(found, listed, []*fsm.ReportKeys{report})
+
+		both := maps.Clone(found)
+		maps.Copy(both, listed)
+		if got := slices.Sorted(maps.Keys(both)); !slices.Equal(got, want) {
+			t.Fatalf("%s, a scan compares %v, want %v", when, got, want)
+		}
+	}
+
+	scan("at first", slices.Sorted(maps.Keys(token))...)
+	scan("without a change")
+
+	delete(token, "1")
+	token["2"] = fsm.Held{Fingerprint: "2", Label: "renamed"}
+	token["new"] = fsm.Held{Fingerprint: "new"}
+	c.Touch("1", "2", "new")
+	scan("after changes on the token", "1", "2", "new")
+	scan("if the report was lost", "1", "2", "new")
+	inv.Keys = maps.Clone(token)
+	scan("after the report", "2", "new")
+	scan("once they agree")
+
+	inv.Keys = maps.Clone(token)
+	delete(inv.Keys, "3")
+	scan("after a change of the list", "3")
+	inv.Keys = maps.Clone(token)
+	inv.Kept = map[string]bool{"4": true}
+	pinned = []string{"5"}
+	scan("with a kept and a pinned key", "3", "4", "5")
+	inv.Kept = nil
+	pinned = nil
+	scan("after a key was pinned", "5")
+	scan("in the end")
+
+	c.Reset()
+	scan("after a reset", slices.Sorted(maps.Keys(token))...)
+}

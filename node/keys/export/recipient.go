@@ -1,0 +1,93 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"math/big"
+	"strings"
+
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+var (
+	errNoKeyInJSON = errors.New("this JSON file has no RSA public key: save only the key, in PEM or as a JWK")
+	errPrivateJWK  = errors.New("this JWK has a private key: use only its members kty, n and e")
+)
+
+// ReadRecipient reads the RSA public key of another system. Besides the files that keywrap.ParseRecipient takes, it reads a JWK, and the
+// JSON with which AWS KMS, Google Cloud KMS, Azure Key Vault and OpenBao hand out a wrapping key.
+func ReadRecipient(file []byte) (keywrap.Recipient, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), file) // PowerShell writes UTF-16
+	if err == nil && len(file) <= keywrap.MaxFile && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
+		if file, err = keyInJSON(text); err != nil {
+			return keywrap.Recipient{}, err
+		}
+	}
+	return keywrap.ParseRecipient(file)
+}
+
+type jwk struct {
+	Modulus  string `json:"n"`
+	Exponent string `json:"e"`
+	Private  string `json:"d"`
+}
+
+func keyInJSON(text []byte) ([]byte, error) {
+	var file struct {
+		jwk
+		Azure   jwk             `json:"key"`
+		Set     []jwk           `json:"keys"`
+		Cloud   json.RawMessage `json:"publicKey"` // AWS has base64 here, and Google an object
+		OpenBao struct {
+			PEM string `json:"public_key"`
+		} `json:"data"`
+	}
+	if json.Unmarshal(text, &file) != nil {
+		return nil, errNoKeyInJSON
+	}
+
+	var aws string
+	var google struct{ PEM string }
+	switch {
+	case len(file.Set) > 1:
+		return nil, errors.New("this file has several keys: use one with only the key of the recipient")
+	case len(file.Set) == 1:
+		return file.Set[0].der()
+	case file.OpenBao.PEM != "":
+		return []byte(file.OpenBao.PEM), nil
+	case json.Unmarshal(file.Cloud, &aws) == nil:
+		return []byte(aws), nil
+	case json.Unmarshal(file.Cloud, &google) == nil:
+		return []byte(google.PEM), nil
+	}
+	return cmp.Or(file.Azure, file.jwk).der()
+}
+
+func (k jwk) der() ([]byte, error) {
+	if k.Private != "" {
+		return nil, errPrivateJWK
+	}
+
+	n := number(k.Modulus)
+	e := number(k.Exponent)
+	if n.Sign() == 0 || e.Sign() == 0 || e.BitLen() > 31 {
+		return nil, errNoKeyInJSON
+	}
+	return x509.MarshalPKIXPublicKey(&rsa.PublicKey{N: n, E: int(e.Int64())})
+}
+
+// number decodes a member of a JWK, or returns 0. The command line of Azure prints standard base64 there.
+func number(text string) *big.Int {
+	data, err := base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(text))
+	if err != nil {
+		return new(big.Int)
+	}
+	return new(big.Int).SetBytes(data)
+}

@@ -1,0 +1,84 @@
+package inventory
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/pki/pubkey"
+)
+
+// TestUpgradeIdentifiesMLDSA has three keys with the same names that an older program has listed. One of them is deleted.
+func TestUpgradeIdentifiesMLDSA(t *testing.T) {
+	var before, after hsm.Objects
+	for twin, typ := range pubkey.MLDSATypes() {
+		k := hsm.Key{
+			Ref:         hsm.Ref{Handle: uint(twin)},
+			Class:       hsm.PrivateKey,
+			Type:        hsm.NumberedMLDSA,
+			ID:          []byte{1},
+			Label:       "ca",
+			Extractable: true,
+			Twin:        twin,
+			Doubt:       hsm.Doubt{Code: hsm.DoubtTwins},
+		}
+		before.Keys = append(before.Keys, k)
+		public, err := os.ReadFile("../../../testdata/mldsa/" + typ + ".pub")
+		if err != nil {
+			t.Fatal(err)
+		}
+		k.Type = typ
+		k.Public = public
+		k.Twin = 0
+		k.Doubt = hsm.Doubt{}
+		after.Keys = append(after.Keys, k)
+	}
+
+	after.Keys = after.Keys[:2]
+	known := keyforms.Held(before, 3)
+	former := formerFingerprints(keyforms.Formerly(after))
+
+	held := keyforms.Held(after, 3)
+	former.keep(held, fsm.KeyListOf(known), 3)
+	for fp, h := range held {
+		if _, listed := known[fp]; !listed || h.Obstacle != coverage.ObstacleUpgrade || len(held) != 2 {
+			t.Errorf("beside an older program, one of %d keys is listed as %+v", len(held), h)
+		}
+	}
+	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] ||
+		keyforms.ObstacleIn(k, fsm.Protocol) != "" {
+		t.Error("the key does not wait for the upgrade, or still does after it")
+	}
+
+	h := nodetest.Host(t)
+	apply := func(actor fsm.Actor, c fsm.Command) {
+		t.Helper()
+		if _, err := h.Cluster.Apply(t.Context(), c, actor); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: fsm.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
+	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
+	held = keyforms.Held(after, fsm.Protocol)
+	former.keep(held, fsm.KeyListOf(known), fsm.Protocol)
+	reports, _ := h.State().Report("ca", h.Name(), maps.Values(held), slices.Collect(maps.Keys(known)), 0)
+	former.markIdentified(reports, fsm.Protocol)
+	apply(h.Self(), reports[0])
+	inv := h.State().Keys["ca"][h.Name()]
+	if _, deleted := inv.Gone[keyforms.Nameprint(before.Keys[2])]; !deleted || len(inv.Gone) != 1 || inv.List().Len() != 2 {
+		t.Errorf("%d keys are listed, and %d count as removed", inv.List().Len(), len(inv.Gone))
+	}
+
+	fp := keyforms.Fingerprint(after.Keys[0])
+	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Remove: []string{fp}, Identified: []string{fp}})
+	if _, deleted := h.State().Keys["ca"][h.Name()].Gone[fp]; !deleted {
+		t.Error("a node can hide the removal of an identified key")
+	}
+}

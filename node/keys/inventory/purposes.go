@@ -1,0 +1,83 @@
+// This file decides which purpose, such as CA or OCSP, is reported for a private key. A token does not store purposes, so they follow
+// from the key's certificates, or from what the key was created for.
+
+package inventory
+
+import (
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
+)
+
+// An intention is the purpose that a key was created or imported for.
+type intention struct {
+	kind     string
+	reported map[string]bool // the slots in which the cluster has the purpose; a person may change it afterwards
+}
+
+// Intend sets the purpose of a new key that has no certificate. The next scan reports it, and the cluster remembers it.
+func (k *Keys) Intend(fingerprint, kind string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.intended[fingerprint] = intention{kind, map[string]bool{}}
+}
+
+// intendedFor returns the purpose from Intend that the cluster does not have yet, or "".
+func (k *Keys) intendedFor(s *fsm.State, label, fingerprint string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	in := k.intended[fingerprint]
+	if in.reported[label] && s.Protocol() >= fsm.ProtocolPurposes {
+		return ""
+	}
+	return in.kind
+}
+
+// markIntended notes which purposes from Intend the cluster has recorded in a slot.
+func (k *Keys) markIntended(label string) {
+	listed := k.h.State().Keys[label][k.h.Name()].List()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for fp, in := range k.intended {
+		if h, has := listed.Lookup(fp); has && keyforms.Stricter(h.Use, in.kind) == h.Use {
+			in.reported[label] = true
+		}
+	}
+}
+
+// withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
+// Before fsm.ProtocolPurposes a report replaces the purpose, so it has to repeat what the cluster knows.
+func (k *Keys) withPurpose(s *fsm.State, label string, h fsm.Held, undecided bool) fsm.Held {
+	if h.Class != fsm.PrivateKey {
+		return h
+	}
+
+	certified := h.Certificates > 0 && (!undecided || h.Use != "")
+	if !certified {
+		h.Use = keyforms.Stricter("", k.intendedFor(s, label, h.Fingerprint))
+	}
+	if !s.Keys[label][k.h.Name()].List().Has(h.Fingerprint) && k.Carried != nil && s.LastKnown(label, "", h.Fingerprint).Fingerprint == "" {
+		h.Use = keyforms.Stricter(h.Use, k.Carried(label, h.Fingerprint))
+	}
+	if s.Protocol() >= fsm.ProtocolPurposes {
+		return h
+	}
+
+	// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
+	switch known, listed := s.Keys[label][k.h.Name()].List().Lookup(h.Fingerprint); {
+	case listed && (!certified || known.Certs == h.Certs):
+		h.Use = keyforms.Stricter(h.Use, known.Use)
+	case !listed && (!certified || !heldIn(s.Keys[label], h.Fingerprint)):
+		h.Use = keyforms.Stricter(h.Use, s.KeyKind(label, h.Fingerprint))
+	}
+	return h
+}
+
+// heldIn reports whether some node has a key.
+func heldIn(held map[string]fsm.Inventory, fingerprint string) bool {
+	for _, inv := range held {
+		if inv.List().Has(fingerprint) {
+			return true
+		}
+	}
+	return false
+}

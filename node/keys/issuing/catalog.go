@@ -1,0 +1,88 @@
+package issuing
+
+import (
+	"encoding/pem"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/pki/certs"
+)
+
+// A Brief holds the fields of a certificate that lists show.
+type Brief struct {
+	SHA256  string
+	Key     string // fingerprint of the key that it certifies
+	Subject string
+	Name    string // the common name, if the subject has one
+	Serial  string // hexadecimal
+	Issuer  string // digest of its name
+	From    time.Time
+	Due     time.Time // when renewal becomes due
+	Ends    time.Time
+	CA      bool
+	CAName  string // of a CA: digest of its subject
+	KeyID   string // of a CA: digest of its key identifier; empty if that is not known
+
+	// A summary lacks these two, so they are set only if this node has read the certificate itself.
+	IssuerName string
+	Hosts      fsm.List[string]
+
+	Authority string // digest of the key identifier of its issuer; empty if that is not known
+
+	Placeholder bool // it only lets programs such as Java find the key
+}
+
+// briefOf returns nil if der cannot be parsed.
+func briefOf(der []byte) *Brief {
+	c, err := certs.Parse(der)
+	if err != nil {
+		return nil
+	}
+	return completed(c, fsm.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
+		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest(),
+		Authority: certs.ShortDigest(c.IssuerKeyID()), Placeholder: c.IsPlaceholder()})
+}
+
+// BriefOf converts the summary of a certificate for the key with a fingerprint.
+func BriefOf(fingerprint string, c fsm.CertificateSummary) *Brief {
+	before := renewOther
+	name := ""
+	if c.CA {
+		before = renewCA
+		name = c.CAName
+	}
+	return &Brief{SHA256: c.SHA256, Key: fingerprint, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer, From: c.From, KeyID: c.KeyID,
+		Due: c.Until.Add(-min(before, c.Until.Sub(c.From)/3)), Ends: c.Until, CA: c.CA, CAName: name, Authority: c.Authority, Placeholder: c.Placeholder}
+}
+
+// NeedsRenewal reports whether the certificate is a Task, if its key has no later one.
+func (b *Brief) NeedsRenewal(now time.Time) bool {
+	return !b.Placeholder && now.After(b.Due) && now.Before(b.Ends.Add(expiredTaskAge))
+}
+
+// A Catalog holds the certificates that this node last read from a token, also those without a key. It is indexed by digest,
+// so a stale catalog may be incomplete but is never wrong.
+type Catalog map[string]*Brief
+
+// Add adds a certificate.
+func (c Catalog) Add(b *Brief) { c[b.SHA256[:fsm.CertDigest]] = b }
+
+// Find returns the certificate with a SHA-256 or a digest of fsm.Certs, or nil.
+func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), fsm.CertDigest)]] }
+
+// Catalog returns the certificates of a slot. Callers must not change them.
+func (i *Issuing) Catalog(slot string) Catalog {
+	i.cacheMu.Lock()
+	defer i.cacheMu.Unlock()
+	return i.bySlot[slot].catalog
+}
+
+// Key returns the fingerprint of the key that the certificate is for; empty if that cannot be read.
+func (s Signed) Key() string {
+	if block, _ := pem.Decode([]byte(s.Chain)); block != nil {
+		if b := briefOf(block.Bytes); b != nil {
+			return b.Key
+		}
+	}
+	return ""
+}

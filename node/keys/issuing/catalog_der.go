@@ -1,0 +1,29 @@
+package issuing
+
+import (
+	"errors"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/pki/certs"
+)
+
+// completed returns the Brief of a certificate, with the fields that its summary lacks.
+func completed(c *certs.Certificate, summary fsm.CertificateSummary) *Brief {
+	b := BriefOf(fingerprintIn(c), summary)
+	b.IssuerName = c.Issuer.String()
+	b.Hosts = fsm.ListOf(certs.Hosts.Get(c.Extensions)...)
+	if b.CA {
+		b.KeyID = certs.ShortDigest(c.Extensions.KeyID())
+	}
+	return b
+}
+
+// UnmarshalBinary reads a certificate in DER.
+func (b *Brief) UnmarshalBinary(der []byte) error {
+	read := briefOf(der)
+	if read == nil {
+		return errors.New("not a certificate in DER")
+	}
+	*b = *read
+	return nil
+}

@@ -1,0 +1,283 @@
+package issuing
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/pki/certs"
+)
+
+// An Order specifies a certificate for a key, and its issuer. Without an issuer, the first certificate is self-signed and a renewal
+// has the same issuer as before.
+type Order struct {
+	Wanted
+	IssuerSlot string `json:"issuer_slot,omitempty"` // the slot of the CA key that signs, on this node
+	IssuerKey  string `json:"issuer_key,omitempty"`  // the fingerprint of the CA key that signs
+	SelfSigned bool   `json:"self_signed,omitempty"` // sign with the key itself, even if a CA signed the current certificate
+	// Serial is KeepSerial or NewSerial, for the serial number in a renewal. By default it is new, unless issued certificates are
+	// known to name it.
+	Serial   string `json:"serial,omitempty"`
+	Replaces string `json:"replaces,omitempty"` // SHA-256 of the key's current certificate, so that none is replaced by accident
+	Planned  string `json:"planned,omitempty"`  // the digest from a preview, so that nothing else is signed
+
+	// Placeholder asks for a certificate that only lets programs such as Java find the key. It is unsigned, does not expire, and leaves the
+	// purpose of the key as it is. Of the contents, only common_name can be set. A real certificate replaces it like a first one.
+	Placeholder bool `json:"placeholder,omitempty"`
+}
+
+// Certified is the status of a key that has just got a certificate.
+type Certified struct {
+	Status
+	Remarks
+}
+
+// Preview returns what Certify would sign.
+func (i *Issuing) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
+	if o.Placeholder {
+		return i.previewPlaceholder(ctx, actor, slot, fingerprint, o)
+	}
+
+	_, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
+	if err != nil {
+		return Plan{}, err
+	}
+	return i.preview(actor, slot, d)
+}
+
+// Issue is Certify without the plan.
+func (i *Issuing) Issue(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) error {
+	_, err := i.Certify(ctx, actor, slot, fingerprint, o)
+	return err
+}
+
+// Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
+func (i *Issuing) Certify(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if o.Placeholder {
+		return i.createPlaceholder(ctx, actor, slot, fingerprint, o)
+	}
+
+	h, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
+	if err != nil {
+		return Plan{}, err
+	}
+
+	act, err := d.act(actor, o.Planned)
+	if err != nil {
+		return Plan{}, err
+	}
+
+	if len(h.chain) == 0 { // so that two nodes do not both give the key its first certificate
+		act.Reserves = []string{keyforms.Claim(fingerprint)}
+	}
+
+	return d.plan(), i.change(ctx, slot, "a certificate was created", act, func(ctx context.Context) error {
+		if err := i.checkReplaces(h, o.Replaces); err != nil { // again, because another node may have finished meanwhile
+			return err
+		}
+
+		chain, err := d.sign()
+		if err != nil {
+			return err
+		}
+		if !d.self {
+			if err := i.keepIssued(ctx, d.signingKey, chain[0]); err != nil {
+				return fmt.Errorf("the certificate was discarded, because it could not be recorded: %w", err)
+			}
+		}
+		if err := h.store(ctx, chain); err != nil {
+			return fmt.Errorf("%w; it was signed with %s", err, act.Outcome)
+		}
+		return nil
+	})
+}
+
+// auditDetail returns the start of the detail of an act on the key.
+func (h tokenKey) auditDetail() string {
+	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.actKey().Fingerprint))
+}
+
+// draftOrder checks an order, and returns the key and the unsigned certificate for it.
+func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
+	h, err := i.find(ctx, slot, fingerprint)
+	if err != nil {
+		return h, nil, err
+	}
+	if err := h.checkCanStore(); err != nil {
+		return h, nil, err
+	}
+	if h, err = h.withPredecessor(ctx, o.Like); err != nil {
+		return h, nil, err
+	}
+	if o.SelfSigned && o.IssuerKey != "" {
+		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
+	}
+
+	// The key signs itself on request, or if no issuer is named and it has either no certificate or a self-signed one.
+	model := h.model()
+	wasRoot := len(model.chain) == 0 || model.chain[0].SelfSigned()
+	d := &draft{signingKey: h, self: o.SelfSigned || o.IssuerKey == fingerprint || (o.IssuerKey == "" && wasRoot)}
+	pathLength := 0
+	if d.self {
+		pathLength = NoLimit
+	}
+	if d.cert, d.old, err = h.contents(o.Wanted, pathLength); err != nil {
+		return h, nil, err
+	}
+	// A responder's certificate may be self-signed only if it renews one that already was.
+	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
+		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
+			"choose that CA key, or create a request")}
+	}
+
+	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
+		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
+		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
+			"or first change the purpose of the key (\"keyferry keys purpose\")")}
+	}
+
+	if err := i.checkReplaces(h, o.Replaces); err != nil {
+		return h, nil, err
+	}
+
+	if !d.self && o.IssuerKey == "" {
+		d.signingKey, err = i.earlierIssuer(ctx, actor, model)
+	} else if !d.self {
+		d.signingKey, err = i.caKey(ctx, actor, o.IssuerSlot, o.IssuerKey)
+	}
+	if err != nil {
+		return h, nil, err
+	}
+	if !d.self && d.cert.OldRoot() { // under another CA it needs the CA extensions
+		d.cert.Extensions = withProfile(d.cert.Extensions, ForCA, NoLimit)
+	}
+	// A renewal gains no key identifier, unless the key becomes a CA.
+	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || (d.cert.IsCA() && !d.old.IsCA())) {
+		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
+	}
+
+	if err := d.chooseSerial(o.Serial, h.allCertificates()); err != nil {
+		return h, nil, err
+	}
+	if h.predecessor != nil && o.Days == 0 {
+		o.Days = min(maxDays, wantedBy(model.chain[0]).Days)
+	}
+	if err := d.complete(o.Wanted, i.h.Now()); err != nil {
+		return h, nil, err
+	}
+	if d.old != nil {
+		d.explainRenewal()
+	}
+	d.warnings = append(d.warnings, javaWarnings(d.cert)...)
+
+	d.record = acts.Act{Name: "certificate.issue", Detail: h.auditDetail(), Kinds: []string{h.kindWith(d.cert)}, Key: h.actKey()}
+	if !d.self {
+		d.record.Signer = d.signingKey.slot
+	}
+	return h, d, nil
+}
+
+// checkReplaces refuses to replace a certificate that the author of an order has not seen.
+func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
+	changed := func(format string, args ...any) error {
+		return acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
+	}
+	if len(h.chain) > 0 {
+		if h.chain[0].SHA256() != strings.ToLower(seen) {
+			return changed("the key already has a certificate, valid until %s. Check it first, then replace it", day(h.chain[0].NotAfter))
+		}
+		return nil
+	}
+	if node := h.certifiedOn(); node != "" {
+		return changed("the key already has a certificate on %s. If it does not arrive here in a moment, import it", node)
+	}
+	return nil
+}
+
+// certifiedOn returns another node on which the key has a certificate, which may be too new to have been copied here. The placeholder that
+// this node has too does not count, and neither does the certificate of another key.
+func (h tokenKey) certifiedOn() string {
+	var known fsm.Certs
+	if h.placeholder != nil {
+		known = keyforms.Certs([]hsm.Certificate{{DER: h.placeholder.Raw}})
+	}
+
+	held := h.node.h.State().Keys[h.slot]
+	for _, node := range slices.Sorted(maps.Keys(held)) {
+		other := held[node].List().Get(keyforms.Fingerprint(h.key))
+		summaries := other.Summaries.Items() // its own come first
+		if len(summaries) > 0 && summaries[0].Foreign {
+			continue
+		}
+		if node != h.node.h.Name() && other.Certificates > 0 && (known == "" || other.Certs != known) {
+			return node
+		}
+	}
+	return ""
+}
+
+// caKey finds a key with which the actor may certify others.
+func (i *Issuing) caKey(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := fsm.Authorize(i.h.State(), actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
+		return tokenKey{}, err
+	}
+	by, err := i.find(ctx, slot, fingerprint)
+	if err == nil && (len(by.chain) == 0 || !by.chain[0].IsCA()) {
+		err = acts.Refuse("the key %s has no CA certificate, so it cannot sign others", by.key.Name())
+	}
+	return by, err
+}
+
+// Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
+// extensions of the current certificate.
+func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprint string, w Wanted) ([]byte, error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	h, err := i.find(ctx, slot, fingerprint)
+	if err != nil {
+		return nil, err
+	}
+
+	if h, err = h.withPredecessor(ctx, w.Like); err != nil {
+		return nil, err
+	}
+
+	c, _, err := h.contents(w, NoLimit)
+	if err != nil {
+		return nil, err
+	}
+
+	c.Extensions = c.Extensions.Without(certs.AuthorityKeyID) // which only the issuer can build
+	signer, err := keyforms.CertificateSigner(h.token, h.key)
+	if err != nil {
+		return nil, err
+	}
+	if c.Algorithm, err = h.algorithm(c.PublicKey, nil); err != nil {
+		return nil, acts.Refuse("the key %s cannot sign a request: %v", h.key.Name(), err)
+	}
+
+	var request []byte
+	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.auditDetail(), partsOf(c)), Unabridged: true,
+		Kinds: []string{h.kindWith(c)}, Key: h.actKey()}
+	err = i.do(ctx, slot, act, func(ctx context.Context) error {
+		if request, err = c.Request(signer); err != nil {
+			return err
+		}
+		if h.stored() == nil && h.key.PublicObject {
+			i.markAwaitingCertificate(ctx, slot, h.token, h.key, c.Subject)
+		}
+		return i.keepRequest(ctx, h, request)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return request, nil
+}

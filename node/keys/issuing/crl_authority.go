@@ -1,0 +1,40 @@
+package issuing
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/pki/certs"
+)
+
+// Programs match certificates and lists with a CA by its name and its key identifier. This file compares the identifiers, which the cluster
+// knows also while a slot is closed.
+
+// RevocationIn returns the revocation of the certificate, or nil. An entry of another CA with the same name does not count.
+func (b *Brief) RevocationIn(s *fsm.State) *Revoked {
+	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l fsm.CRL) bool { return mayHaveKeyID(s.Whole(), l, b.Authority) })
+	if !revoked {
+		return nil
+	}
+	return &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
+}
+
+// mayHaveKeyID reports whether the digest of a key identifier can be that of the key of a list. In doubt it can, so no revocation is hidden.
+func mayHaveKeyID(s *fsm.State, l fsm.CRL, digest string) bool {
+	current := s.CACertificate(l).KeyID
+	listed := certs.ShortDigest(certs.CRLKeyID(l.Current.DER))
+	if digest == "" || (current == "" && listed == "") {
+		return true
+	}
+
+	// An earlier certificate of the CA may have had an identifier by another method.
+	return slices.Contains([]string{current, listed, certs.ShortDigest(certs.KeyIDOf(l.PublicKey)), certs.ShortDigest(certs.SHA1KeyIDOf(l.PublicKey))}, digest)
+}
+
+// namesOtherKeyID reports whether the current list has another key identifier than the CA's certificate. Programs then reject the list.
+func namesOtherKeyID(s *fsm.State, l fsm.CRL) bool {
+	current := s.CACertificate(l).KeyID
+	listed := certs.ShortDigest(certs.CRLKeyID(l.Current.DER))
+	return current != "" && listed != "" && current != listed
+}

@@ -1,0 +1,316 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/pki/certs"
+)
+
+// A Reason is a reason for a revocation that people can choose.
+type Reason struct{ Name, Words string }
+
+// Reasons lists them. There is no hold, because nobody can release one.
+var Reasons = []Reason{
+	{"key-compromise", "Its private key was compromised"},
+	{"ca-compromise", "It is a CA, and was compromised"},
+	{"superseded", "Another certificate has replaced it"},
+	{"cessation-of-operation", "It is no longer in use"},
+	{"affiliation-changed", "Its subject has changed"},
+	{"privilege-withdrawn", "Its subject is no longer entitled to it"},
+	{"unspecified", "None of these"},
+}
+
+// Fits reports whether a reason can be true of a certificate. Every reason fits one of which only the serial number is known.
+func (r Reason) Fits(c Issued) bool { return r.Name != "ca-compromise" || c.CA || c.Until.IsZero() }
+
+// reasonCode accepts the names of Reasons, and their spelling in RFC 5280 and OpenSSL.
+func reasonCode(name string) (int, error) {
+	plain := strings.NewReplacer("-", "", "_", "", " ", "")
+	var names []string
+	for _, r := range Reasons {
+		names = append(names, r.Name)
+		if strings.EqualFold(plain.Replace(name), plain.Replace(r.Name)) {
+			return slices.Index(fsm.RevocationReasons[:], r.Name), nil
+		}
+	}
+	return 0, fieldError{"reason", invalid("choose the reason: %s", strings.Join(names, ", "))}
+}
+
+// A Revoking names a certificate that a key has signed, by its serial number or by its file.
+type Revoking struct {
+	Serial string `json:"serial,omitempty"` // as programs print it; with "0x" it is always hexadecimal
+	File   []byte `json:"file,omitempty"`   // the certificate, alone or with its chain, in PEM, DER or PKCS #7
+
+	// Reason is key-compromise, ca-compromise, superseded, cessation-of-operation, affiliation-changed, privilege-withdrawn or unspecified.
+	Reason     string `json:"reason"`
+	Unrecorded bool   `json:"unrecorded,omitempty"` // accept a serial number that is not among the recorded certificates
+}
+
+// A Review describes a revocation or an import.
+type Review struct {
+	Parts      []Part    `json:"parts"`
+	NextUpdate time.Time `json:"next_update,omitzero"` // of the CRL that the action signs; in a preview, if it were signed now
+	Remarks
+}
+
+func (r *Review) add(name, value string) {
+	r.Parts = append(r.Parts, Part{Name: name, Values: []string{value}})
+}
+
+// PreviewRevoke returns what Revoke would do.
+func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error) {
+	_, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
+	return review, err
+}
+
+// Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
+func (c CRLs) Revoke(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r Revoking) (Review, error) {
+	s := c.h.State()
+	cmd, review, err := c.draftRevocation(s, slot, fingerprint, r)
+	if err != nil {
+		return review, err
+	}
+
+	showWarnings(ctx, "The certificate", review.Warnings)
+	if l, err := s.SignableCRL(slot, fingerprint, c.h.Self()); err == nil {
+		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "A node signs a new CRL once the slot is active",
+			Text: describeValidity(l.Settings, c.h.Now().AddDate(0, 0, l.Settings.Days))})
+	}
+
+	_, err = c.h.Cluster.Apply(ctx, cmd, actor)
+	return review, err
+}
+
+// A SignedRevoking is a revocation that is followed by a new list.
+type SignedRevoking struct {
+	Revoking
+	SwitchOn bool // also if the lists of the key are off
+
+	// The settings with which the lists are switched on. By default, the validity is the earlier one or DefaultCRLDays.
+	Days      int
+	Automatic bool
+}
+
+// PreviewRevokeAndSign returns what RevokeAndSign would do.
+func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
+	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
+	if err == nil {
+		p := d.plan(c.h.Now())
+		review.Warnings = append(review.Warnings, p.Warnings...)
+		review.NextUpdate = p.NextUpdate
+	}
+	return review, err
+}
+
+// RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
+func (c CRLs) RevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
+	if err := c.checkRollback(ctx); err != nil {
+		return Review{}, "", err
+	}
+	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
+	if err != nil {
+		return review, "", err
+	}
+
+	showWarnings(ctx, "The certificate", review.Warnings)
+	showWarnings(ctx, "The new CRL", d.plan(c.h.Now()).Warnings)
+	local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
+		Text: "It gives the reason " + fsm.RevocationReasons[d.revokes.Entry.Reason] + ". " + describeValidity(d.record.Settings, d.nextUpdate(c.h.Now()))})
+
+	p, err := c.signDraft(ctx, actor, d, "")
+	review.Warnings = append(review.Warnings, p.Warnings...)
+	review.NextUpdate = p.NextUpdate
+	return review, p.Number, err
+}
+
+// showWarnings adds the warnings about a revocation to its review. Scripts get them with the result.
+func showWarnings(ctx context.Context, subject string, warnings []string) {
+	if len(warnings) > 0 {
+		local.Show(ctx, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
+	}
+}
+
+// draftSignedRevocation returns the list as it will be after the revocation.
+func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
+	s := c.h.State().Whole()
+	begin := &fsm.BeginAct{Act: fsm.ActSignCRL, Slot: slot, Keys: fsm.ListOf(fsm.ActKey{Fingerprint: fingerprint})}
+	l, err := s.CRLOf(slot, fingerprint)
+	if err != nil {
+		return d, v, err
+	}
+
+	// If the act also switches lists on, check the revocation against a copy of the state in which they are on.
+	enabled := *s
+	if r.SwitchOn && !l.Settings.On {
+		h, err := c.signingKey(ctx, actor, slot, fingerprint)
+		if err != nil {
+			return d, v, err
+		}
+		l.Settings.On = true
+		l.Issuer = h.chain[0].Subject.Digest()
+		l.PublicKey = h.chain[0].PublicKey
+		enabled.CRLs = map[string]fsm.CRL{fingerprint: l}
+		begin.Revokes = fsm.ActRevocation{Days: cmp.Or(r.Days, l.Settings.Days, DefaultCRLDays), Automatic: r.Automatic,
+			PublicKey: hex.EncodeToString(l.PublicKey)}
+	}
+
+	cmd, v, err := c.draftRevocation(&enabled, slot, fingerprint, r.Revoking)
+	if err != nil {
+		return d, v, err
+	}
+
+	begin.Revokes.Entry = cmd.Entry
+	if err := s.Follows(begin); err != nil {
+		return d, v, fmt.Errorf("%w; until then, revoke the certificate and sign the CRL one after the other", err)
+	}
+
+	after, err := begin.Revoked(s, fsm.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
+	if err != nil {
+		return d, v, err
+	}
+
+	d, err = c.draft(ctx, after, actor, slot, fingerprint)
+	d.revokes = begin.Revokes
+	return d, v, err
+}
+
+func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking) (*fsm.RevokeCertificate, Review, error) {
+	var v Review
+	l, err := s.ActiveCRL(slot, fingerprint)
+	if err != nil {
+		return nil, v, err
+	}
+
+	l.Issuer = s.CAName(l)
+	target, err := r.find(s, l, &v.Remarks)
+	if err != nil {
+		return nil, v, err
+	}
+	if target.issuer != l.Issuer {
+		return nil, v, acts.Refuse("this certificate was issued under another name of the CA, so a CRL under its current name would not cover it: " +
+			"put the CA's earlier certificate back first")
+	}
+
+	reason, err := reasonCode(r.Reason)
+	if err != nil {
+		return nil, v, err
+	}
+
+	cmd := &fsm.RevokeCertificate{Of: fsm.CRLRef{Slot: slot, Key: fingerprint},
+		Entry: fsm.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
+	if err := cmd.Check(s); err != nil {
+		return nil, v, err
+	}
+
+	label, _ := KeyLabel(s, slot, fingerprint)
+	v.add("Subject", cmp.Or(target.Subject, "not known"))
+	v.add("Serial number", target.Serial)
+	if !target.Until.IsZero() {
+		v.add("Valid until", formatMinute(target.Until))
+	}
+
+	v.add("Reason", fsm.RevocationReasons[reason])
+	v.add("Issued by", keyInSlot(label, slot))
+	if before, revoked := l.Revocation(target.Serial); revoked {
+		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+fsm.RevocationReasons[before.Reason]+". Only the reason changes.")
+	} else if target.Until.IsZero() {
+		v.Warnings = append(v.Warnings, "Keyferry cannot check that this key has signed a certificate with this serial number.")
+	} else if target.CA {
+		v.Warnings = append(v.Warnings, "This is the certificate of a CA. Programs that check the CRL also reject all certificates below it.")
+	}
+
+	if target.NoCRL {
+		v.Warnings = append(v.Warnings, "The certificate names no CRL address, so programs learn of its revocation only if you give them the CRL.")
+	}
+	if chosen := (Reason{Name: fsm.RevocationReasons[reason]}); !chosen.Fits(target) {
+		v.Warnings = append(v.Warnings, "This is not the certificate of a CA. If its key was compromised, the reason is key-compromise.")
+	} else if chosen.Name == "ca-compromise" {
+		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
+	}
+	if !target.Until.IsZero() && c.h.Now().After(target.Until) {
+		v.Notes = append(v.Notes, "The certificate has expired.")
+	}
+	return cmd, v, nil
+}
+
+// find returns the certificate that r names.
+func (r Revoking) find(s *fsm.State, l fsm.CRL, v *Remarks) (Issued, error) {
+	if (r.Serial == "") == (len(r.File) == 0) {
+		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
+	}
+
+	if r.Serial == "" {
+		c, err := issuedIn(r.File, l)
+		if err != nil {
+			return Issued{}, fieldError{"file", err}
+		}
+		return fromRecord(issuedRecord(l.Slot, l.Key, c, time.Time{})), nil
+	}
+
+	c, err := r.findSerial(certificatesOf(s, l), v)
+	if err != nil {
+		return c, fieldError{"serial", err}
+	}
+	// No recorded certificate has this serial number, and the CA's own self-issued certificate does.
+	if own := s.CACertificate(l); c.issuer == "" && own.Serial == c.Serial && own.Issuer == own.CAName {
+		return c, fieldError{"serial", invalid("this is the serial number of the CA itself, which its own CRL cannot revoke: " +
+			"remove it from all trust stores, or revoke another certificate with this number from its file")}
+	}
+	c.issuer = cmp.Or(c.issuer, l.Issuer)
+	return c, nil
+}
+
+// issuedIn returns the one certificate in a file that the key of a list has signed for another key.
+func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
+	list, err := identity.CertificatesDER(file)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+
+	var found []*certs.Certificate
+	var why error
+	for _, der := range list {
+		c, err := certs.Parse(der)
+		if err != nil {
+			return nil, invalid("a certificate in the file is damaged: get the file again")
+		}
+
+		switch err := signedWith(c.CheckSignature(&certs.Certificate{PublicKey: l.PublicKey})); {
+		case errors.Is(err, certs.ErrBadSignature):
+			why = cmp.Or(why, invalid("this key has not signed the certificate of %s: revoke it with the key of its issuer, %s", c.Subject, c.Issuer))
+		case err != nil:
+			why = cmp.Or(why, invalid("the certificate of %s cannot be checked, because %v: revoke it by its serial number, with --unrecorded", c.Subject, err))
+		case fingerprintIn(c) == l.Key:
+			why = cmp.Or(why, invalid("this is the certificate of the CA itself, which its own CRL cannot revoke: remove it from all trust stores"))
+		case !slices.ContainsFunc(found, func(o *certs.Certificate) bool { return o.SHA256() == c.SHA256() }):
+			found = append(found, c)
+		}
+	}
+
+	if len(found) > 1 {
+		return nil, invalid("the file contains %d certificates that this key has signed: revoke them one by one", len(found))
+	}
+	if len(found) == 0 {
+		return nil, why
+	}
+	return found[0], nil
+}
+
+// signedWith accepts a signature that is right but weak. Refusing it would keep old certificates and lists from being revoked and continued.
+func signedWith(checked error) error {
+	if e, ok := errors.AsType[*certs.AlgorithmError](checked); ok && e.Refused {
+		return nil
+	}
+	return checked
+}

@@ -1,0 +1,238 @@
+package issuing
+
+import (
+	"bytes"
+	"context"
+	"crypto"
+	"crypto/rand"
+	"errors"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
+	"github.com/keyferry/keyferry/pki/pubkey"
+)
+
+// maxWrappedAES is the length of an AES-256 key under RFC 5649. Each private key is longer.
+const maxWrappedAES = 40
+
+// A wrappedImport is a key from another system on its way into a token.
+type wrappedImport struct {
+	slot, node string
+	file       []byte
+	checkValue []byte      // nil for a private key
+	key        hsm.Key     // to create; for an AES key, prove adds the size and the check value
+	hash       crypto.Hash // as the user has named it, or 0; prove sets it
+	importKey  hsm.Key     // prove sets it
+	inOneStep  bool        // the HSM opens both parts of the file in one call
+}
+
+// BringWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
+//
+// The key first proves itself as a session object. So nobody approves a file that does not open, and the act can name an AES key.
+func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
+	if err := fsm.Authorize(i.h.State(), actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
+		return Created{}, err
+	}
+
+	w, err := readWrapped(&n, wrapped)
+	if err != nil {
+		return Created{}, err
+	}
+	w.slot = slot
+	w.node = i.h.Name()
+
+	token, err := i.slots.Token(slot)
+	if err != nil {
+		return Created{}, err
+	}
+	if err := i.finishInterruptedImport(ctx, slot, token); err != nil {
+		return Created{}, err
+	}
+	importKeys, err := i.validImportKeys(ctx, token)
+	if err != nil {
+		return Created{}, err
+	}
+	if err := w.prove(ctx, token, importKeys); err != nil {
+		return Created{}, err
+	}
+
+	var warning string
+	store := func(ctx context.Context, key hsm.Key) (err error) {
+		w.key = key
+		if i.usesImportKeysOnce(slot) {
+			warning, err = i.storeOnce(ctx, token, &w)
+			return err
+		}
+		return w.store(ctx, token)
+	}
+
+	made, err := i.bring(ctx, actor, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
+	made.Warning = warning
+	return made, err
+}
+
+// store puts the key on the token.
+func (w *wrappedImport) store(ctx context.Context, token *hsm.Token) error {
+	if err := w.unwrap(ctx, token, (*hsm.Import).Unwrap); err != nil {
+		return w.explain(err)
+	}
+	return nil
+}
+
+// readWrapped validates the input of an import. It completes the purpose in n.
+func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err error) {
+	if w.file, err = keywrap.Decode(wrapped.Wrapped); err != nil {
+		return w, fieldError{"wrapped", invalid("%v", err)}
+	}
+	if w.hash, err = keywrap.ParseHash(wrapped.Hash); err != nil {
+		return w, invalid("%v", err)
+	}
+	if (len(wrapped.Public) == 0) == (wrapped.CheckValue == "") {
+		return w, fieldError{"public", invalid("give either the public key or certificate of a private key, or the check value of an AES key")}
+	}
+
+	if wrapped.CheckValue != "" {
+		if w.checkValue, err = keywrap.ParseCheckValue(wrapped.CheckValue); err != nil {
+			return w, fieldError{"check_value", invalid("%v", err)}
+		}
+		w.key, err = importedAES(n)
+		return w, err
+	}
+
+	public, err := keywrap.ParsePublic(wrapped.Public)
+	if err != nil {
+		return w, fieldError{"public", invalid("%v", err)}
+	}
+	for _, c := range public.Certificates {
+		if n.Kind == "" && bytes.Equal(c.PublicKey, public.DER) {
+			n.Kind = KindFor(c, "")
+		}
+	}
+
+	b := BroughtKey{NewKey: *n, Public: public.DER}
+	if parsed, err := pubkey.Parse(public.DER); err == nil { // a fingerprint needs the usual encoding
+		b.Public = parsed.DER()
+	}
+	w.key, err = b.key(false)
+	return w, err
+}
+
+// importedAES validates n and returns the key to create, which may do what a new AES key may.
+func importedAES(n *NewKey) (hsm.Key, error) {
+	if n.Kind != "" && n.Kind != fsm.UseOther {
+		return hsm.Key{}, fieldError{"use", invalid("an AES key cannot be for a CA or an OCSP responder")}
+	}
+
+	n.Kind = fsm.UseOther
+	n.Decrypt = false // an AES key decrypts without this option
+	id, err := n.checkNames()
+	return hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, ID: id, Label: n.Label, Usage: hsm.SecretUsage(hsm.AES), Sensitive: true, Extractable: true}, err
+}
+
+// prove finds the import key and the hash that open the file, and verifies the key in it. It stores nothing.
+func (w *wrappedImport) prove(ctx context.Context, token *hsm.Token, importKeys []hsm.Key) error {
+	if len(importKeys) == 0 {
+		return fieldError{"wrapped", acts.Refuse("slot %q has no import key on %s: it has expired or was destroyed, or another node has created it. "+
+			"Import the file on that node, or create a new import key and wrap the key again", w.slot, w.node)}
+	}
+
+	hashes, err := importHashes(ctx, token, importKeys[0])
+	if err != nil {
+		return err
+	}
+	named := w.hash
+	if err := checkHash(w.slot, named, hashes); err != nil {
+		return err
+	}
+
+	var failed error = hsm.BadCiphertext
+	for _, importKey := range importKeys {
+		w.importKey = importKey
+		for _, hash := range hashes {
+			w.hash = hash
+			switch err := w.unwrap(ctx, token, (*hsm.Import).Verify); {
+			case errors.Is(err, hsm.BadCiphertext):
+			case errors.Is(err, hsm.BadWrapped): // with CKM_RSA_AES_KEY_WRAP, another import key may still fit
+				failed = err
+			case err != nil:
+				return w.explain(err)
+			case named != 0 && named != w.hash:
+				return acts.Refuse("the file was wrapped with %s, and not with %s: name that hash, or none", w.hash, named)
+			default:
+				return nil
+			}
+		}
+	}
+
+	if errors.Is(failed, hsm.BadWrapped) {
+		return w.explain(failed)
+	}
+	return fieldError{"wrapped", acts.Refuse("no import key of slot %q on %s opens the file. "+
+		"It was probably wrapped for an expired import key or that of another node, or with another hash. "+
+		"This HSM needs %s for both RSA-OAEP and MGF1, and no label", w.slot, w.node, keywrap.Spell(hashNames(hashes)...))}
+}
+
+// An importStep is hsm.Import.Verify or hsm.Import.Unwrap.
+type importStep func(*hsm.Import, context.Context, []byte, []hsm.Incoming) ([]hsm.Arrived, error)
+
+// unwrap opens the file with w.importKey and w.hash, and passes its key to step.
+func (w *wrappedImport) unwrap(ctx context.Context, token *hsm.Token, step importStep) error {
+	return token.Live(w.importKey).Use(ctx, func(token *hsm.Token, importKey hsm.Key) error {
+		opened, incoming, err := token.OpenWrapped(ctx, importKey, w.hash, w.file, w.checkValue)
+		if err != nil {
+			return err
+		}
+		defer opened.Close()
+
+		w.inOneStep = len(incoming.Head) > 0
+		if w.checkValue != nil {
+			w.key.Bits = incoming.Bits
+			w.key.Check = incoming.Check
+		}
+		incoming.Key = w.key
+
+		challenge := make([]byte, 32)
+		rand.Read(challenge)
+		arrived, err := step(opened, ctx, challenge, []hsm.Incoming{incoming})
+		if err == nil && arrived[0].Err != nil { // not a nil *hsm.Error
+			return arrived[0].Err
+		}
+		return err
+	})
+}
+
+// explain names the likely cause of a failure after the first part of the file has opened.
+func (w *wrappedImport) explain(err error) error {
+	isAES := w.checkValue != nil
+	rest := len(w.file) - importKeyBits/8
+	e, _ := errors.AsType[*hsm.Error](err)
+
+	switch code := hsm.CodeOf(err); {
+	case code == hsm.NotProved && isAES:
+		return fieldError{"check_value", acts.Refuse("the AES key in the file has another check value, and was not imported. " +
+			"Check that both belong to the same key")}
+	case code == hsm.NotProved:
+		return fieldError{"public", acts.Refuse("the private key in the file does not belong to this public key or certificate, and was not imported. " +
+			"Check that both files are for the same key")}
+	case code == hsm.Unsupported && e != nil:
+		return acts.Refuse("the HSM cannot take this %s key: %s", w.key.Kind(), e.Detail)
+	case code != hsm.BadWrapped:
+		return err
+	case rest < 24 || rest%8 != 0:
+		return fieldError{"wrapped", acts.Refuse("the file is incomplete, or has extra bytes: the AES key under RSA-OAEP must be followed by the key under RFC 5649")}
+	case isAES && rest > maxWrappedAES:
+		return fieldError{"check_value", acts.Refuse("the file is too long for an AES key. " +
+			"For a private key, give its public key or certificate instead of a check value")}
+	case !isAES && rest <= maxWrappedAES:
+		return fieldError{"public", acts.Refuse("the file is too short for a private key. For an AES key, give its check value instead of a public key")}
+	case w.inOneStep:
+		return fieldError{"wrapped", acts.Refuse("the HSM cannot open the file, and does not say which part is wrong. "+
+			"It was probably wrapped for another import key, or not with SHA-256. It may also be damaged, or have no %s key", w.key.Kind())}
+	case isAES:
+		return fieldError{"wrapped", acts.Refuse("the second part of the file does not open. It is damaged, or is not wrapped with padding (RFC 5649)")}
+	}
+	return fieldError{"wrapped", acts.Refuse("the HSM finds no %s key in the second part of the file. "+
+		"The key is probably of another type, or is not PKCS #8 in DER, wrapped with padding (RFC 5649). The file may also be damaged", w.key.Kind())}
+}

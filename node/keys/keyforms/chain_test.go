@@ -1,0 +1,45 @@
+package keyforms
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/coverage/entries"
+)
+
+// An issuer is copied with a key also if the key's certificate spells its name differently, or has that name itself.
+func TestIssuersGoWithTheirKey(t *testing.T) {
+	_, rootKey, _ := ed25519.GenerateKey(nil)
+	public, _, _ := ed25519.GenerateKey(nil)
+	named := func(name string, id byte) *x509.Certificate {
+		return &x509.Certificate{Subject: pkix.Name{CommonName: name}, SubjectKeyId: []byte{id}, AuthorityKeyId: []byte{1}}
+	}
+
+	signed := func(c *x509.Certificate, issuer string, public ed25519.PublicKey) hsm.Certificate {
+		der, err := x509.CreateCertificate(rand.Reader, c, named(issuer, 1), public, rootKey)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return hsm.Certificate{ID: c.SubjectKeyId, DER: der}
+	}
+
+	root := signed(named("Root", 1), "Root", rootKey.Public().(ed25519.PublicKey))
+	key := hsm.Key{Class: hsm.PrivateKey, ID: []byte{2}}
+	key.Public, _ = x509.MarshalPKIXPublicKey(public)
+	for name, own := range map[string]hsm.Certificate{
+		"spelling": signed(named("Issuing", 2), "ROOT ", public),
+		"rollover": signed(named("Root", 2), "Root", public),
+	} {
+		list := NewShelf(hsm.Objects{Keys: []hsm.Key{key}, Certificates: []hsm.Certificate{root, own}}, reconcile.Protocol).Of(key)
+		with := entries.Of(key, list)
+		without := entries.Of(key, []hsm.Certificate{own})
+		if to := reconcile.Merge(reconcile.Copy{Entry: with}, reconcile.Copy{Entry: without}).Follow(without, with); !to.HasIssuer(entries.Digest(root.DER)) {
+			t.Errorf("%s: %d certificates go with the key, and another node gets the issuers %v", name, len(list), to.Issuers)
+		}
+	}
+}

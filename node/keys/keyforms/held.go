@@ -1,0 +1,184 @@
+// Package keyforms converts keys between their forms on a token, in the replicated state and in packages.
+package keyforms
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/coverage/entries"
+	"github.com/keyferry/keyferry/pki/pubkey"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// Held converts the listing of a token to the records that the replicated state keeps of its keys, by fingerprint. It sets only the fields
+// that the cluster's protocol version has, and omits the node's own keys.
+func Held(o hsm.Objects, protocol int) map[string]fsm.Held {
+	return new(Memo).Held(o, protocol)
+}
+
+// ByFingerprint returns some keys of a listing. Of a key that is on the token twice, it returns the object that Held describes.
+func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
+	keys := make(map[string]hsm.Key, len(fingerprints))
+	for _, fp := range fingerprints {
+		keys[fp] = hsm.Key{}
+	}
+	for _, k := range o.Keys {
+		fp := Fingerprint(k)
+		// Take the first object of a key, and replace it by a later one only if it cannot be copied.
+		if first, wanted := keys[fp]; wanted && !identity.IsOwn(k.ID) && (first.Class == "" || Obstacle(first) != "") {
+			keys[fp] = k
+		}
+	}
+	return keys
+}
+
+// heldOf describes one key. beside are its certificates and their issuers, as Shelf.Of returns them. unkept names the attributes that the
+// module does not preserve.
+func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) fsm.Held {
+	h := fsm.Held{
+		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
+		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
+		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
+	}
+	if protocol >= ProtocolStored {
+		h.Stored = Stored(key, beside)
+		h.Use = KindOf(key, beside)
+	}
+	if protocol >= reconcile.Protocol {
+		h.Entry = entries.Of(key, beside).Encode()
+	}
+
+	if protocol >= fsm.ProtocolSummaries {
+		h.Summaries = summaries(key, beside, protocol)
+		h.Protected = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted
+		h.Born = key.Born
+	}
+	return h
+}
+
+// protocolPackages is the first protocol of programs that read version 2 of packages.
+const protocolPackages = 3
+
+// Newer returns the fingerprints of the keys that need a package version which some node of this protocol cannot read.
+func Newer(o hsm.Objects, protocol int) map[string]bool {
+	if protocol >= fsm.ProtocolMLDSA {
+		return nil
+	}
+	newer := map[string]bool{}
+	for _, k := range o.Keys {
+		if tooNew(k, protocol) || (protocol < protocolPackages && Packaged(k).Version() > 1) {
+			newer[Fingerprint(k)] = true
+		}
+	}
+	return newer
+}
+
+// Certs returns the digests of certificates.
+func Certs(certs []hsm.Certificate) fsm.Certs {
+	var digests []string
+	for _, c := range certs {
+		digests = append(digests, Digest(c.DER))
+	}
+	return fsm.NewCerts(digests)
+}
+
+// Fingerprint identifies a key on any token. A key whose public key or check value is unavailable is identified by its names, and
+// has an obstacle. Two different keys never have the same fingerprint.
+func Fingerprint(k hsm.Key) string {
+	if len(k.Public) > 0 || len(k.Check) > 0 {
+		return syncpkg.Key{Class: string(k.Class), Type: k.Type, Public: k.Public, Check: k.Check}.Fingerprint()
+	}
+	return Nameprint(k)
+}
+
+// Nameprint identifies a key by its names.
+func Nameprint(k hsm.Key) string {
+	return fsm.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
+}
+
+// Obstacle returns why a key cannot be copied to other nodes, as one of the obstacles of package coverage, or "".
+func Obstacle(k hsm.Key) string {
+	p := Packaged(k)
+	p.Wrapped = make([]byte, 40) // a placeholder for the wrapped key
+	if k.Class == hsm.SecretKey && k.Bits > 0 {
+		p.Wrapped = make([]byte, (min(k.Bits/8, syncpkg.MaxWrapped)+7)/8*8+8) // the size under RFC 5649
+	}
+
+	invalid := p.Validate()
+	switch {
+	case invalid != nil && len(k.Public)+len(k.Check) > 0: // nor can its certificates, so this comes first
+		return acts.Line(coverage.ObstacleFormat + ": " + invalid.Error())
+	case k.Unsupported() != "":
+		return acts.Line(coverage.ObstacleFormat + ": " + k.Unsupported())
+	case !k.Extractable:
+		return coverage.ObstacleExtractable
+	case k.WrapTrusted && !k.Protected:
+		return coverage.ObstacleTrusted
+	case k.Templates:
+		return coverage.ObstacleTemplate
+	case k.Filled:
+		return coverage.ObstacleFilled
+	// The two doubts that are left out mean that the public key or the check value is missing, which has its own cases below.
+	case k.Doubt.Code != 0 && k.Doubt.Code != hsm.DoubtPublic && k.Doubt.Code != hsm.DoubtNames:
+		return acts.Line(strings.TrimSpace(fmt.Sprintf("%s: %d %s", coverage.ObstacleDoubt, k.Doubt.Code, k.Doubt.Detail)))
+	case k.AlwaysAuth:
+		return coverage.ObstacleAlways
+	case k.Type == pubkey.EC && pubkey.Params(k.Curve) == nil:
+		return coverage.ObstacleCurve
+	case k.Class == hsm.PrivateKey && len(k.Public) == 0:
+		return coverage.ObstaclePublic
+	case k.Class == hsm.SecretKey && len(k.Check) == 0:
+		return coverage.ObstacleCheck
+	case k.NoWrap:
+		return coverage.ObstacleType
+	}
+
+	return ""
+}
+
+// ObstacleIn is Obstacle for backups and escrow under a protocol: an older node cannot read any package with an ML-DSA key.
+func ObstacleIn(k hsm.Key, protocol int) string {
+	why := Obstacle(k)
+	if why == "" && tooNew(k, protocol) {
+		return coverage.ObstacleUpgrade
+	}
+	return why
+}
+
+// tooNew reports whether nodes of a protocol do not know the type of a key.
+func tooNew(k hsm.Key, protocol int) bool {
+	return protocol < fsm.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
+}
+
+// Formerly maps the fingerprints of ML-DSA keys to those that older versions, which know only their names, give them.
+func Formerly(o hsm.Objects) map[string]string {
+	type names struct{ id, label string }
+	twins := map[names]int{}
+	var identified []hsm.Key
+	for _, k := range o.Keys {
+		switch {
+		case k.Class != hsm.PrivateKey || k.NameType() != hsm.NumberedMLDSA:
+		case len(k.Public) == 0:
+			twins[names{string(k.ID), k.Label}]++ // these keep the first numbers
+		default:
+			identified = append(identified, k)
+		}
+	}
+
+	former := make(map[string]string, len(identified))
+	for _, k := range identified {
+		n := names{string(k.ID), k.Label}
+		k.Twin = twins[n]
+		twins[n]++
+		former[Fingerprint(k)] = Nameprint(k)
+	}
+	return former
+}

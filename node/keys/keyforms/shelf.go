@@ -1,0 +1,175 @@
+package keyforms
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pubkey"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// ProtocolStored is the first protocol that synchronizes a key's names, public key object, certificates and issuers.
+const ProtocolStored = 3
+
+// A Shelf indexes the certificates of a token, which are looked up repeatedly.
+type Shelf struct {
+	protocol  int
+	all       []shelved
+	byRef     map[hsm.Ref]*shelved
+	byID      map[string][]*shelved
+	bySubject map[string][]*shelved // nil if issuers are omitted
+	keys      map[string]bool       // public keys of the private keys on the token
+}
+
+// A shelved is a certificate in a Shelf, with its parsed fields.
+type shelved struct {
+	hsm.Certificate
+	*parsed
+}
+
+// parsed holds the indexed fields of a certificate. Unreadable ones are empty.
+type parsed struct {
+	public, subject, issuer string
+	root                    bool
+	undecided               bool // see Undecided
+}
+
+func parse(der []byte) *parsed {
+	p := new(parsed)
+	if public, err := pubkey.OfCertificate(der); err == nil {
+		p.public = string(public.DER())
+	}
+	p.subject, p.issuer, p.root = certs.Links(der)
+	if p.subject == p.issuer { // old roots and placeholders name themselves as their issuers
+		c, err := certs.Parse(der)
+		p.undecided = err == nil && (c.OldRoot() || c.IsPlaceholder())
+	}
+	return p
+}
+
+// NewShelf indexes the certificates of a token. Before ProtocolStored it omits issuers.
+func NewShelf(o hsm.Objects, protocol int) *Shelf { return (*Shelf)(nil).Next(o, protocol) }
+
+// Next is NewShelf for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
+// than copying a key. s may be nil.
+func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
+	var known map[hsm.Ref]*shelved
+	if s != nil {
+		known = s.byRef
+	}
+
+	n := len(o.Certificates)
+	next := &Shelf{protocol: protocol, all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
+	for i, c := range o.Certificates {
+		one := &next.all[i]
+		if was := known[c.Ref]; was != nil && bytes.Equal(was.DER, c.DER) {
+			*one = shelved{c, was.parsed}
+		} else {
+			*one = shelved{c, parse(c.DER)}
+		}
+		next.byRef[c.Ref], next.byID[string(c.ID)] = one, append(next.byID[string(c.ID)], one)
+	}
+
+	if protocol < ProtocolStored {
+		return next
+	}
+
+	next.bySubject = make(map[string][]*shelved, n)
+	next.keys = make(map[string]bool, len(o.Keys))
+	for i := range o.Keys {
+		next.keys[string(o.Keys[i].Public)] = true
+	}
+
+	for i, c := range next.all {
+		next.bySubject[c.subject] = append(next.bySubject[c.subject], &next.all[i])
+	}
+	return next
+}
+
+// Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
+// the authorities above them.
+func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
+	if k.Class != hsm.PrivateKey {
+		return nil
+	}
+
+	list := make([]*shelved, 0, 8)
+	for _, c := range s.byID[string(k.ID)] {
+		own := c.public != "" && c.public == string(k.Public)
+		// Before ProtocolStored, the ID alone decides. Since then, a certificate that is not for this key needs an ID that is not empty, and
+		// must not be for another key of the token.
+		if s.bySubject == nil || own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
+			list = append(list, c)
+		}
+	}
+
+	// Add the issuers. The list grows during the loop, so their issuers are added, too.
+	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
+		if list[i].root {
+			continue
+		}
+		for _, issuer := range s.bySubject[list[i].issuer] {
+			if !slices.ContainsFunc(list, func(c *shelved) bool { return bytes.Equal(c.DER, issuer.DER) }) {
+				list = append(list, issuer)
+			}
+		}
+	}
+
+	for _, c := range list {
+		certificates = append(certificates, c.Certificate)
+	}
+	return certificates
+}
+
+// misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
+func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
+	if s.protocol < reconcile.Protocol || len(s.all) == 0 {
+		return nil
+	}
+
+	taken := make(map[*shelved]bool, len(s.all))
+	list := map[string][]hsm.Certificate{}
+	for i := range o.Keys {
+		for _, c := range s.byID[string(o.Keys[i].ID)] {
+			taken[c] = true
+		}
+	}
+
+	for i := range s.all {
+		if c := &s.all[i]; !taken[c] && c.public != "" && s.keys[c.public] {
+			list[c.public] = append(list[c.public], c.Certificate)
+		}
+	}
+	return list
+}
+
+// Stored returns a digest of a key's names, public key object and certificates, for comparison between nodes. It omits issuers: keys
+// share them, so one that arrives with another key would look like a change to this one.
+func Stored(k hsm.Key, certs []hsm.Certificate) string {
+	var lines []string
+	for _, c := range certs {
+		if bytes.Equal(c.ID, k.ID) {
+			lines = append(lines, fmt.Sprintf("certificate %x %x %x", sha256.Sum256(c.DER), c.ID, c.Label))
+		}
+	}
+
+	slices.Sort(lines)
+	h := sha256.New()
+	fmt.Fprintf(h, "key %x %x\n", k.ID, k.Label)
+	p := k.PublicStored
+	if k.PublicObject {
+		fmt.Fprintf(h, "public %x %x %x %s %s\n", p.ID, p.Label, p.Subject, coverage.Day(p.Start), coverage.Day(p.End))
+	}
+
+	for _, line := range slices.Compact(lines) {
+		fmt.Fprintln(h, line)
+	}
+	return hex.EncodeToString(h.Sum(nil)[:8])
+}

@@ -1,0 +1,79 @@
+package keyforms
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pubkey"
+)
+
+// summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others. A
+// placeholder is left out once the key has a real certificate.
+func summaries(key hsm.Key, beside []hsm.Certificate, protocol int) fsm.List[fsm.CertificateSummary] {
+	var list []fsm.CertificateSummary
+	for _, c := range beside {
+		if bytes.Equal(c.ID, key.ID) {
+			list = append(list, summary(key, c.DER, protocol))
+		}
+	}
+
+	if slices.ContainsFunc(list, func(c fsm.CertificateSummary) bool { return !c.Placeholder && !c.Foreign && !c.Unreadable }) {
+		list = slices.DeleteFunc(list, func(c fsm.CertificateSummary) bool { return c.Placeholder })
+	}
+
+	rank := func(c fsm.CertificateSummary) int {
+		switch {
+		case c.Foreign:
+			return 2
+		case c.Unreadable:
+			return 1
+		}
+		return 0
+	}
+
+	slices.SortFunc(list, func(a, b fsm.CertificateSummary) int {
+		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
+	})
+	list = slices.Compact(list)
+	return fsm.ListOf(list[:min(len(list), fsm.MaxSummaries)]...)
+}
+
+func summary(key hsm.Key, der []byte, protocol int) fsm.CertificateSummary {
+	c, err := certs.Parse(der)
+	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
+		return fsm.CertificateSummary{SHA256: Digest(der), Unreadable: true}
+	}
+
+	use, _ := pubkey.UseOfCertificate(der)
+	caName := ""
+	if c.IsCA() {
+		caName = c.Subject.Digest()
+	}
+	s := fsm.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+		Issuer: c.Issuer.Digest(), CAName: caName,
+		Serial: text.Clip(c.Serial.Text(16), fsm.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
+		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
+	if protocol < fsm.ProtocolKeyIDs {
+		return s
+	}
+
+	s.Placeholder = c.IsPlaceholder()
+	s.Authority = certs.ShortDigest(c.IssuerKeyID())
+	if c.IsCA() {
+		s.KeyID = certs.ShortDigest(c.Extensions.KeyID())
+	}
+	return s
+}
+
+// encodable reports whether JSON can hold a time. A time zone in a certificate can move it beyond the year 9999.
+func encodable(t time.Time) bool {
+	_, err := t.UTC().MarshalText()
+	return err == nil
+}

@@ -1,0 +1,75 @@
+// This file adds the certificates in a package to keys that the token already has.
+
+package keysync
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/coverage/entries"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// missingCertificates returns the package's certificates for an existing key that the token lacks, except those that were removed
+// here or replaced on another node. Extra certificates on the token are ignored: nothing says which are newer.
+func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
+	fp := k.Fingerprint()
+	i := slices.IndexFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
+	if i < 0 || len(o.Keys[i].ID) == 0 { // a key without an ID has no certificates
+		return nil
+	}
+	return y.missingBeside(reports, slot, k, o.Keys[i].ID, o)
+}
+
+// missingBeside is missingCertificates for a key whose ID on this token is known. That ID may differ from the key's ID at the source.
+func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
+	gone := y.h.State().Keys[slot][y.h.Name()].List().Get(k.Fingerprint()).CertsGone.List()
+	goal := reports.Goal(y.h.Name(), k.Fingerprint())
+	var missing []hsm.Certificate
+	for _, c := range k.Certificates {
+		if digest := entries.Digest(c.DER); slices.Contains(gone, digest) || !goal.Accepts(digest, entries.Label(c.Label)) || reports.Removed(y.h.Name(), digest) {
+			continue
+		}
+
+		one := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}
+		own := true
+		if c.Exact != nil && c.Exact.ID != k.ID { // a CA certificate
+			one.ID, one.Label, _ = keyforms.Names("", "", c.Exact)
+			own = false
+		}
+
+		if !slices.ContainsFunc(o.Certificates, func(have hsm.Certificate) bool {
+			return (!own || bytes.Equal(have.ID, id)) && bytes.Equal(have.DER, c.DER)
+		}) {
+			missing = append(missing, one)
+		}
+	}
+
+	return missing
+}
+
+// addCertificates adds missing certificates to an existing key. Failing to add one does not stop the import of other keys.
+func (r *importRun) addCertificates(ctx context.Context, k syncpkg.Key, objects hsm.Objects) error {
+	missing := r.y.missingCertificates(r.reports, r.slot, k, objects)
+	if len(missing) == 0 {
+		return nil
+	}
+
+	err := r.token.StoreCertificates(ctx, missing)
+	switch {
+	case tokens.Interrupted(err) || ctx.Err() != nil:
+		return err
+	case err != nil:
+		r.pr.Say("key %q already exists, but %s could not be added: %v", keyforms.Label(k), acts.Plural(len(missing), "certificate"), err)
+	default:
+		r.changed = true
+		r.pr.Say("key %q already exists; %s added to it", keyforms.Label(k), acts.Plural(len(missing), "certificate"))
+	}
+
+	return nil
+}

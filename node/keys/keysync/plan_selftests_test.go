@@ -1,0 +1,50 @@
+package keysync
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// An unchangingReplica has one state forever.
+type unchangingReplica struct {
+	acts.Replica
+	state *fsm.State
+}
+
+func (r unchangingReplica) State() *fsm.State                    { return r.state }
+func (r unchangingReplica) Watch() (*fsm.State, <-chan struct{}) { return r.state, nil }
+
+// onlineExcept says that all nodes answer but one.
+type onlineExcept struct {
+	Peers
+	node string
+}
+
+func (p onlineExcept) Seen(node string) acts.Seen { return acts.Seen{Answers: node != p.node} }
+
+// A package waits for minutes only where a self-test can be running.
+func TestPackageWaitsForSelfTests(t *testing.T) {
+	untested := fsm.Wrapping{Sends: coverage.Untested, Opens: coverage.Untested}
+	state := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{
+		"sender":  {State: fsm.Active},
+		"testing": {State: fsm.Active, Wrapping: untested},
+		"closed":  {State: fsm.Down, Wrapping: untested},
+		"offline": {State: fsm.Active, Wrapping: untested},
+	}}}}
+	y := &Builder{h: &acts.Host{Node: "sender", Cluster: unchangingReplica{state: state}}, around: Around{Peers: onlineExcept{node: "offline"}}}
+
+	for to, want := range map[string]time.Duration{"testing": selfTestTimeout + settleTimeout, "closed": settleTimeout, "offline": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			y.awaitSelfTests(t.Context(), "ca", []string{to})
+			if waited := time.Since(began); waited != want {
+				t.Errorf("a package for %s waits %v, want %v", to, waited, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,138 @@
+package nodekey
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/secrets"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+)
+
+// CheckFile refuses a passphrase that differs from the configured passphrase file, since the node would not start automatically.
+func (k *Key) CheckFile(passphrase []byte) error {
+	if k.cfg.PassphraseFile == "" {
+		return nil
+	}
+	filed, err := readPassphrases(k.cfg.PassphraseFile)
+	if err != nil {
+		return acts.Refusing(err)
+	}
+	defer secrets.Clear(filed)
+
+	if !slices.ContainsFunc(filed, func(p []byte) bool { return secrets.Same(p, passphrase) }) {
+		return acts.Refuse("the passphrase differs from the one in %s, which the configuration names: "+
+			"at the next start, the node would wait for a person", k.cfg.PassphraseFile)
+	}
+	return nil
+}
+
+// Protect writes the key under a new protector, verifies that it opens, and only then removes the old form. At every moment exactly
+// one form is in effect, and it opens.
+func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.key == nil {
+		return acts.Refusing(ErrSealed)
+	}
+
+	if by == fsm.ByFile {
+		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
+			return err
+		}
+		fault("protect: written")
+		k.by = by
+		k.interactive = false
+		return removeFile(k.path(sealedFile), k.dir)
+	}
+
+	kept, err := sealKey(k.cfg, by, k.key, passphrase)
+	if err != nil {
+		return acts.Refusing(err)
+	}
+
+	b, err := json.Marshal(kept)
+	if err != nil {
+		return err
+	}
+
+	next := k.path(sealedFile + ".next")
+	if err := store.WriteFile(next, b); err != nil {
+		return err
+	}
+
+	fault("protect: written")
+	if err := k.verifySealed(next, passphrase); err != nil {
+		os.Remove(next)
+		return fmt.Errorf("nothing was changed, because the node key could not be opened again: %w", err)
+	}
+
+	fault("protect: proved")
+	if err := os.Rename(next, k.path(sealedFile)); err != nil {
+		return err
+	}
+
+	fault("protect: renamed")
+	if err := store.SyncDir(k.dir); err != nil {
+		return err
+	}
+	if err := os.Rename(k.path(keyFile), k.path(wipedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // the plain key is in effect until here
+		return err
+	}
+	if err := store.SyncDir(k.dir); err != nil {
+		return err
+	}
+
+	k.by = by
+	k.interactive = by == fsm.ByPassphrase && k.cfg.PassphraseFile == ""
+	fault("protect: switched")
+	return store.WipeFile(k.path(wipedFile))
+}
+
+// verifySealed reads a sealed key back from disk and checks that it opens.
+func (k *Key) verifySealed(path string, passphrase []byte) error {
+	kept, err := readSealed(path)
+	if err != nil {
+		return err
+	}
+	key, err := kept.open(k.cfg, passphrase)
+	if err != nil {
+		return err
+	}
+	defer clear(key)
+	if !bytes.Equal(key, k.key) {
+		return errors.New("it is another key")
+	}
+	return nil
+}
+
+func removeFile(path, dir string) error {
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return store.SyncDir(dir)
+}
+
+// MinPassphrase is the shortest passphrase of a node key, in characters.
+const MinPassphrase = minPassphrase
+
+// Unseal opens the node key in node.key.sealed, with the passphrase or with the TPM.
+func (k *Key) Unseal(passphrase []byte) error {
+	kept, err := readSealed(k.path(sealedFile))
+	if err != nil {
+		return err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err := k.openSealed(kept, passphrase); err != nil {
+		return err
+	}
+	k.interactive = kept.Protector == fsm.ByPassphrase
+	return nil
+}

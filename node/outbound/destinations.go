@@ -1,0 +1,157 @@
+package outbound
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"encoding/pem"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups"
+	"golang.org/x/crypto/ssh"
+)
+
+// DestinationSettings describe a destination for backups.
+type DestinationSettings struct {
+	Address string `json:"address"` // A directory, https://host/bucket/prefix for S3, or sftp://user@host/directory.
+
+	Region          string `json:"region,omitzero"`            // For S3. The default is the one in an address of AWS, otherwise us-east-1.
+	AccessKeyID     string `json:"access_key_id,omitzero"`     // For S3.
+	SecretAccessKey string `json:"secret_access_key,omitzero"` // For S3.
+	Issuers         string `json:"issuers,omitzero"`           // For S3: CA certificates in PEM format, if the nodes do not trust the store.
+
+	HostKey string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
+
+	KeepSecrets bool `json:"keep_secrets,omitzero"` // An SFTP key stays. So does an access key that is left out, unless the server changes.
+
+	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
+}
+
+// SetDestination adds a destination for all nodes, or replaces the one with this name.
+func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name string, q DestinationSettings) (fsm.Destination, error) {
+	old := m.h.State().Destinations[name]
+	d, s, err := q.destination(name)
+	if err != nil {
+		return d, err
+	}
+	if err := cmp.Or(m.checkFixed(d), checkNew("destination", name, q.Version, old.Saved), m.checkAllowed("address", d.Address)); err != nil {
+		return d, err
+	}
+
+	kind := KindOf(d.Address)
+	kept, missing := m.vault.get(old.Secret)
+	// Stored secrets are kept only if that cannot disclose them to another server. s has the secrets that were entered now.
+	switch stays := q.KeepSecrets && missing == nil && kind == KindOf(old.Address); {
+	case kind == SFTP && stays: // no server learns the private key
+		s = kept
+		d.Secret = old.Secret
+		d.PublicKey = old.PublicKey
+	case kind == SFTP:
+		if s.SSHKey, d.PublicKey, err = newSSHKey(name); err != nil {
+			return d, err
+		}
+	case kind == S3 && s == secrets{} && stays && serverOf(d.Address) == serverOf(old.Address):
+		s = kept
+		d.Secret = old.Secret
+	case kind == S3 && s.AccessKeyID == "":
+		return d, invalid("access_key_id", "enter the ID of the access key")
+	case kind == S3 && s.AccessKey == "":
+		return d, invalid("secret_access_key", "enter the secret access key")
+	}
+
+	if err := backupTarget(d, s, &fileWriter{}).Check(); err != nil {
+		return d, invalid("address", "%v", err)
+	}
+
+	cmd := &fsm.SetDestination{Destination: d, Replaces: q.Version}
+	if err := m.save(ctx, actor, cmd, s, &cmd.Destination.Secret); err != nil {
+		return d, err
+	}
+	return m.h.State().Destinations[name], nil
+}
+
+// destination checks each field, and separates the secrets.
+func (q DestinationSettings) destination(name string) (d fsm.Destination, s secrets, err error) {
+	d = fsm.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
+	s = secrets{AccessKeyID: strings.TrimSpace(q.AccessKeyID), AccessKey: strings.TrimSpace(q.SecretAccessKey)}
+	kind := KindOf(d.Address)
+	switch {
+	case kind == "":
+		return d, s, invalid("address", "the address must be an absolute path, https://host/bucket/prefix for S3, or sftp://user@host/directory")
+	case kind != S3 && (d.Region+q.Issuers != "" || s != secrets{}):
+		return d, s, invalid("address", "a region, an access key and CA certificates are only for an S3 store, whose address begins with https://")
+	case kind != SFTP && q.HostKey != "":
+		return d, s, invalid("address", "a host key is only for an SFTP server, whose address begins with sftp://")
+	case kind == Directory:
+		d.Address = filepath.Clean(d.Address)
+	case kind == SFTP:
+		d.HostKey, err = hostKey(q.HostKey)
+	default:
+		d.Address = strings.TrimRight(d.Address, "/")
+		d.Issuers, err = issuers(q.Issuers)
+	}
+
+	if u, err := url.Parse(d.Address); kind != Directory && (err != nil || u.RawQuery+u.Fragment != "") {
+		return d, s, invalid("address", "the address must have the form %s://host/path, without a query", strings.Split(d.Address, ":")[0])
+	}
+	return d, s, cmp.Or(checkName(name), err, checkSecret("access_key_id", s.AccessKeyID), checkSecret("secret_access_key", s.AccessKey))
+}
+
+// checkFixed refuses a destination that this node would ignore.
+func (m *Manager) checkFixed(d fsm.Destination) error {
+	fixed := m.Fixed()
+	if i := slices.IndexFunc(fixed, func(f Fixed) bool { return f.Name == d.Name || f.Address == d.Address }); i >= 0 {
+		return invalid("name", "the destination %s in the configuration file of %s has this name or address", fixed[i].Name, m.node)
+	}
+	if d.Name == backups.BuiltIn {
+		return invalid("name", "%s is the built-in destination in the data directory: choose another name", d.Name)
+	}
+	return nil
+}
+
+// hostKey returns the best key in the output of ssh-keyscan, a known_hosts file or a .pub file.
+func hostKey(text string) (string, error) {
+	var best ssh.PublicKey
+	for rest := []byte(text); ; {
+		key, _, _, after, err := ssh.ParseAuthorizedKey(rest)
+		if err != nil {
+			break
+		}
+		rest = after
+		if best == nil || key.Type() == ssh.KeyAlgoED25519 {
+			best = key
+		}
+	}
+
+	if best == nil {
+		return "", invalid("host_key", `enter the public key of the server, such as "ssh-ed25519 AAAA…", not its fingerprint. `+
+			`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
+	}
+	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(best))), nil
+}
+
+// newSSHKey creates the key with which all nodes log in, so that no private key has to pass through a browser.
+func newSSHKey(name string) (private, public string, err error) {
+	pub, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return "", "", err
+	}
+	block, err := ssh.MarshalPrivateKey(key, "")
+	if err != nil {
+		return "", "", err
+	}
+	authorized, err := ssh.NewPublicKey(pub)
+	if err != nil {
+		return "", "", err
+	}
+	return string(pem.EncodeToMemory(block)), strings.TrimSpace(string(ssh.MarshalAuthorizedKey(authorized))) + " keyferry-" + name, nil
+}
+
+// RemoveDestination removes a destination from all nodes. The backups in it stay.
+func (m *Manager) RemoveDestination(ctx context.Context, actor fsm.Actor, name string) error {
+	return m.apply(ctx, actor, &fsm.RemoveDestination{Name: name})
+}

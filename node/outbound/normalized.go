@@ -1,0 +1,15 @@
+package outbound
+
+import "github.com/keyferry/keyferry/cluster/fsm"
+
+// DestinationOf returns the destination that the cluster would record for some settings, without its secrets and its SSH key.
+func DestinationOf(name string, q DestinationSettings) (fsm.Destination, error) {
+	d, _, err := q.destination(name)
+	return d, err
+}
+
+// RecipientOf returns the recipient that the cluster would record for some settings, without its secrets.
+func RecipientOf(name string, q RecipientSettings) (fsm.Recipient, error) {
+	r, _, err := q.recipient(name)
+	return r, err
+}

@@ -1,0 +1,97 @@
+package outbound
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
+// field to their ID.
+func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s secrets, id *string) error {
+	if err := m.h.RefuseInRehearsal("uses no destinations and no recipients"); err != nil {
+		return err
+	}
+	if content := s.encode(); content != nil && *id == "" {
+		*id = idOf(content)
+		if err := m.h.State().Review(ctx, cmd, actor); err != nil { // before anything is stored
+			return err
+		}
+		if err := m.vault.put(content); err != nil {
+			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)
+		}
+	}
+	return m.apply(ctx, actor, cmd)
+}
+
+// apply returns once this node uses the new settings, so that the user can test them at once.
+func (m *Manager) apply(ctx context.Context, actor fsm.Actor, cmd fsm.Command) error {
+	index, err := m.h.Cluster.Apply(ctx, cmd, actor)
+	if err != nil {
+		return err
+	}
+	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *fsm.State) bool { return s.Index >= index })
+	m.update(ctx, false)
+	return nil
+}
+
+// invalid returns a refusal that is about one field.
+func invalid(field, format string, args ...any) error {
+	return fsm.About(field, acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf(format, args...)}))
+}
+
+func clip(text string) string { return acts.Clip(text, 60) }
+
+func checkName(name string) error {
+	if fsm.CheckNodeName(name) != nil {
+		return invalid("name", "the name must have 1 to 63 lowercase letters, digits and hyphens, with no hyphen at either end")
+	}
+	return nil
+}
+
+// checkNew refuses a name that exists, if a new one was asked for.
+func checkNew(noun, name string, version *uint64, old fsm.Saved) error {
+	if version != nil && *version == 0 && old.Version != 0 {
+		return invalid("name", "the %s %s exists already: choose another name, or change it (on the command line, with --replace)", noun, name)
+	}
+	return nil
+}
+
+// checkAllowed gives an early answer. Each node decides again before it uses an address.
+func (m *Manager) checkAllowed(field, address string) error {
+	if err := m.Allowed().refusal(m.node, address); err != nil {
+		return invalid(field, "%v", err)
+	}
+	return nil
+}
+
+// checkSecret does not quote the value.
+func checkSecret(field, value string) error {
+	if len(value) > maxSecret || strings.ContainsFunc(value, unicode.IsControl) {
+		return invalid(field, "the %s must be one line of at most %d bytes", strings.ReplaceAll(field, "_", " "), maxSecret)
+	}
+	return nil
+}
+
+// issuers returns the certificates in a text and nothing else, such as a private key that was pasted with them.
+func issuers(text string) (string, error) {
+	if strings.TrimSpace(text) == "" {
+		return "", nil
+	}
+	certificates, err := identity.Certificates([]byte(text))
+	if err != nil {
+		return "", invalid("issuers", "the CA certificates cannot be read: %v", err)
+	}
+	var b strings.Builder
+	for _, c := range certificates {
+		b.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
+	}
+	return b.String(), nil
+}

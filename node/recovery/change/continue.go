@@ -1,0 +1,91 @@
+package change
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/domains"
+)
+
+// Codes are the secrets that relock the key domains.
+type Codes struct {
+	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
+	Previous []byte `json:"previous_code,omitempty"` // the one before it was replaced
+
+	Spares map[string][]byte `json:"spare_codes,omitempty"` // by slot: the spare code of its domain, instead of the previous code and cards
+}
+
+// Clear overwrites the codes.
+func (c Codes) Clear() {
+	clear(c.Code)
+	clear(c.Previous)
+	for _, code := range c.Spares {
+		clear(code)
+	}
+}
+
+// Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
+// approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
+func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
+	var first error
+	labels := locked(s)
+
+	// Those with a spare code come first, because the others may wait for cards that are lost.
+	slices.SortStableFunc(labels, func(a, b string) int { return len(codes.Spares[b]) - len(codes.Spares[a]) })
+	for _, label := range labels {
+		q := domains.Request{Step: domains.Relock, Code: bytes.Clone(codes.Code), Spare: bytes.Clone(codes.Spares[label])}
+		if len(q.Spare) == 0 && needsPrevious(s, label) {
+			q.Previous = bytes.Clone(codes.Previous)
+		}
+
+		v, err := d.Run(ctx, actor, label, q)
+		_, wrong := errors.AsType[restore.WrongCode](err)
+		_, previous := errors.AsType[domains.WrongPrevious](err) // it may be right for another domain
+		_, spare := errors.AsType[domains.WrongSpare](err)
+		switch {
+		case wrong && !previous && !spare:
+			return nil, err
+		case err != nil:
+			first = cmp.Or(first, fmt.Errorf("relocking the key domain of slot %s: %w", label, err))
+		case v.Cards != nil:
+			return v.Cards, nil
+		}
+	}
+
+	if first != nil {
+		return nil, first
+	}
+	_, err := b.Run(ctx, actor)
+	return nil, err
+}
+
+// holdTime bounds how long codes wait for the cards of one domain.
+const holdTime = 15 * time.Minute
+
+// Held keeps codes between two pages of a browser, by the ID of a request for cards. The zero value is ready for use.
+type Held struct{ codes sync.Map }
+
+// Put takes over codes, and clears them unless they are taken in time.
+func (h *Held) Put(id string, c Codes) {
+	h.codes.Store(id, c)
+	time.AfterFunc(holdTime, func() {
+		c, _ := h.Take(id)
+		c.Clear()
+	})
+}
+
+// Take hands the codes back, once.
+func (h *Held) Take(id string) (Codes, bool) {
+	held, _ := h.codes.LoadAndDelete(id)
+	c, ok := held.(Codes)
+	return c, ok
+}

@@ -1,0 +1,96 @@
+package change
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
+)
+
+// Each case takes one thing from a finished change, and must then keep the old paper.
+func TestWhenToDestroy(t *testing.T) {
+	slot := statetest.Slot(0)
+	node := statetest.Node(0)
+	now := time.Now()
+	unsaved := func(s *fsm.State, obstacle string) {
+		s.Keys[slot][node].Keys["root"] = fsm.Held{Fingerprint: "root", Obstacle: obstacle}
+	}
+
+	for want, change := range map[string]func(*fsm.State){
+		"":     func(*fsm.State) {},
+		Drill:  func(s *fsm.State) { s.Backup.Drills[0].Opens = "old" },
+		BackUp: func(s *fsm.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		Download: func(s *fsm.State) {
+			s.Backup.Keys[node+" "+slot].Files[0].Local = true
+			s.Backup.Runs[node][0].Local = true
+		},
+		Keep:      func(s *fsm.State) { unsaved(s, "not-extractable") },
+		Checklist: func(s *fsm.State) { s.Backup.After = &fsm.Restored{Nodes: []string{"node9"}} },
+		Activate: func(s *fsm.State) {
+			unsaved(s, "")
+			seat := s.Slots[slot].Seats[node]
+			seat.State = fsm.Down
+			s.Slots[slot].Seats[node] = seat
+		},
+		"relock keep back-up": func(s *fsm.State) {
+			removed := fsm.Slot{Label: "safe", Domain: fsm.Domain{ID: "d"}, Former: fsm.Former{Keys: map[string]fsm.FormerKey{"root": {}}}}
+			s.Removed = map[string]fsm.Slot{removed.ID(): removed}
+		},
+	} {
+		s := statetest.New(1, 1, 1, now)
+		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
+		s.Backup.Drills = []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		s.Backup.Earlier = []fsm.EarlierKey{{Opens: "old", Code: "old"}}
+		change(s)
+		p := Of(s, nil)
+		kinds := []string{}
+		for _, task := range p.Left {
+			kinds = append(kinds, task.Kind)
+		}
+
+		if strings.Join(kinds, " ") != want || p.Destroy != (want == "") {
+			t.Errorf("want %q, got %+v", want, p)
+		}
+	}
+}
+
+func TestNamesTheOlderBackupOfASealedKey(t *testing.T) {
+	slot := statetest.Slot(0)
+	node := statetest.Node(0)
+	s := statetest.New(1, 1, 1, time.Now())
+	for fp, h := range s.Keys[slot][node].Keys {
+		h.Obstacle = "not-extractable"
+		s.Keys[slot][node].Keys[fp] = h
+	}
+
+	old := s.Backup.Code.Digest()
+	want := "Keep the backup node1.tar (destination nas of node1), with " + codeWords(old)
+	if before := Of(s, nil).Another; len(before) != 1 || !strings.Contains(before[0].Text, want) {
+		t.Errorf("before the change: %+v", before)
+	}
+
+	s.Backup.Earlier = []fsm.EarlierKey{{Opens: catalog.Opens(s), Code: old}}
+	s.Backup.Code.Public = []byte{2}
+	if left := Of(s, nil).Left; left[0].Kind != Keep || !strings.Contains(left[0].Text, want) {
+		t.Errorf("after the change: %+v", left)
+	}
+}
+
+// The old paper may open the last backup of a key that has left its slot. A person's word does not end that.
+func TestCarriedBackupFreesNoOldPaper(t *testing.T) {
+	slot := statetest.Slot(0)
+	s := statetest.WithCarried(statetest.New(1, 1, 1, time.Time{}), "safe")
+	gone := statetest.Key(slot, 0, time.Time{})
+	s.Slots[slot] = fsm.Slot{Label: slot, Former: fsm.Former{Keys: map[string]fsm.FormerKey{gone.Fingerprint: {Label: gone.Label}}}}
+	s.Keys = nil
+	s.Backup.Keys = nil
+
+	keys := survey{State: s}.absent(slot)
+	if !catalog.OfKey(s, slot, gone.Fingerprint).InCarried || len(keys) != 1 || keys[0].Backup.File != "" {
+		t.Errorf("the key is only in a carried backup, which must not count here: %+v", keys)
+	}
+}

@@ -1,0 +1,33 @@
+package change
+
+import (
+	"context"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/base/local"
+)
+
+// ShowSteps adds to the review of a new recovery code or of other cards the steps that will finish that change.
+func ShowSteps(ctx context.Context, p Plan) {
+	for _, t := range p.Another {
+		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "After this change", Text: t.Text})
+	}
+}
+
+// ShowChoice adds to the review of a choice of cards what the loss of one would cost. v has the registered cards, and names the chosen ones.
+func ShowChoice(ctx context.Context, s *fsm.State, v backups.CardsView, need int, names []string) {
+	v.Need = need
+	v.Cards = slices.Clone(v.Cards)
+	for i, k := range v.Cards {
+		v.Cards[i].Used = slices.ContainsFunc(names, func(name string) bool {
+			card, err := backups.FindCard(s, name)
+			return err == nil && card.Check() == k.Check
+		})
+	}
+
+	if risk := OneLoss(v); risk != "" {
+		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "One lost card", Text: risk})
+	}
+}

@@ -1,0 +1,287 @@
+package restoreflow
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/domains"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+func TestMain(m *testing.M) { hsmtest.Main(m) }
+
+const slot = "Slot01"
+
+var (
+	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
+
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	sam     = fsm.Actor{Kind: fsm.ByAccount, Name: "sam"}  // a security officer
+	cleo    = fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"} // a crypto officer
+
+	rootKey = key("root")
+	webKey  = key("web")
+)
+
+// lostCluster returns a cluster in which node1 and node2 have some keys in one slot. The nodes have no addresses, so none is probed.
+func lostCluster(keys ...fsm.Held) *fsm.State {
+	s := statetest.New(2, 1, 0, longAgo)
+	s.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
+	s.Accounts = map[string]fsm.Account{
+		"sam":  {Name: "sam", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
+		"cleo": {Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	}
+	return later(withKeys(s, keys...))
+}
+
+// later returns a state with one more command and audit entry.
+func later(s *fsm.State) *fsm.State {
+	return recorded(s, fsm.Entry{Act: "backup.create", Actor: console})
+}
+
+// recorded returns a state with one more command, which has an audit entry.
+func recorded(s *fsm.State, e fsm.Entry) *fsm.State {
+	e.Seq = fsm.LastAuditSeq(s) + 1
+	e.Result = fsm.Done
+	e.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, s.Audit, e)))
+
+	next := *s
+	next.Index++
+	next.Audit = append(slices.Clone(s.Audit), e)
+	return &next
+}
+
+// withKeys adds or replaces keys on all tokens of the slot.
+func withKeys(s *fsm.State, keys ...fsm.Held) *fsm.State {
+	for node := range s.Slots[slot].Seats {
+		for _, h := range keys {
+			s = statetest.WithKey(s, slot, node, h)
+		}
+	}
+	return s
+}
+
+func withSlot(s *fsm.State, change func(*fsm.Slot)) *fsm.State {
+	next := *s
+	changed := s.Slots[slot]
+	change(&changed)
+	next.Slots = statetest.Set(s.Slots, slot, changed)
+	return &next
+}
+
+// withSeats changes all tokens of the slot.
+func withSeats(s *fsm.State, change func(*fsm.Seat)) *fsm.State {
+	return withSlot(s, func(slot *fsm.Slot) {
+		for node, seat := range slot.Seats {
+			change(&seat)
+			slot.Seats = statetest.Set(slot.Seats, node, seat)
+		}
+	})
+}
+
+func withDestroyed(s *fsm.State, h fsm.Held) *fsm.State {
+	next := *s
+	order := fsm.Destruction{Slot: slot, Key: h}
+	next.Destroyed = statetest.Set(s.Destroyed, order.Name(), order)
+	return &next
+}
+
+// restored returns the state after node1 has restored a cluster. The slot has no token yet.
+func restored(lost *fsm.State) *fsm.State {
+	s := withSlot(lost, func(slot *fsm.Slot) {
+		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+			slot.Vacant = append(slot.Vacant, slot.VacancyAfterLoss(node))
+		}
+		slot.Seats = nil
+	})
+	s.Cluster.Generation = "restored"
+	s.Nodes = map[string]fsm.Node{"node1": lost.Nodes["node1"]}
+	s.Keys = nil
+
+	awaited := fsm.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]fsm.LostKey{}}
+	for _, k := range checklist.Locate(lost, "node1", nil) {
+		awaited.Keys[k.Fingerprint] = fsm.LostKey{Label: k.Label, Latest: k.Latest}
+	}
+	s.Backup.After = &fsm.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]fsm.LostSlot{slot: awaited}}
+	s.Backup.After.Seq = fsm.LastAuditSeq(lost)
+	return recorded(s, fsm.Entry{Act: "cluster.restore", Actor: console})
+}
+
+// withToken returns the state after a node has created its token in the slot, and has listed some keys on it.
+func withToken(s *fsm.State, node string, keys ...fsm.Held) *fsm.State {
+	s = withSlot(s, func(slot *fsm.Slot) {
+		slot.Seats = statetest.Set(slot.Seats, node, fsm.Seat{Node: node, Serial: "new-" + node, Mode: fsm.Generated, State: fsm.Active})
+	})
+	s = statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Reported = longAgo })
+	for _, h := range keys {
+		s = statetest.WithKey(s, slot, node, h)
+	}
+	return s
+}
+
+// A machine is node1 with its flow.
+type machine struct {
+	*Flow
+	t       *testing.T
+	replica *replica    // nil until it is a member
+	softHSM *hsm.Module // nil unless the test needs tokens
+	hsmOf   string      // the lost node whose HSM it has
+}
+
+func newMachine(t *testing.T) *machine {
+	m := &machine{t: t}
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil { // where a node checks for free space
+		t.Fatal(err)
+	}
+	m.start(dir)
+	return m
+}
+
+// start gives the machine a new flow, as after a restart of the daemon.
+func (m *machine) start(dir string) {
+	mayEnter := func() error {
+		if m.replica != nil {
+			return acts.Refuse("this node belongs to a cluster")
+		}
+		return nil
+	}
+	hasHSM := func(_ context.Context, s backups.Secrets) (bool, error) { return s.Node == m.hsmOf, nil }
+	upload := restore.NewUpload(restore.UploadAround{Dir: dir, MayEnter: mayEnter, HasHSM: hasHSM})
+
+	m.Flow = New(Node{Name: "node1", Dir: dir, Upload: upload, MayEnter: mayEnter, HasHSM: hasHSM, Module: m.module,
+		Modules: func() []string { return []string{"softhsm"} }})
+	m.t.Cleanup(m.Flow.Stop)
+}
+
+func (m *machine) module(name string) (*hsm.Module, error) {
+	if name != "softhsm" || m.softHSM == nil {
+		return nil, errors.New("no such module")
+	}
+	return m.softHSM, nil
+}
+
+// newMember returns a machine that belongs to a cluster with a state.
+func newMember(t *testing.T, s *fsm.State) *machine {
+	m := newMachine(t)
+	m.replica = &replica{state: s}
+	db := must(store.Open(t.TempDir(), nil))
+	t.Cleanup(func() { db.Close() })
+
+	h := acts.NewHost(acts.Host{Node: "node1", Cluster: m.replica, Store: db, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+		Removed: func() time.Time { return time.Time{} }})
+	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Around{Module: m.module}), Domains: domains.New(h, domains.Around{}),
+		Restores: restore.New(h, restore.Around{}), Approvals: approvals.New(h, nil)})
+	return m
+}
+
+// A replica has a fixed state, and only collects commands.
+type replica struct {
+	acts.Replica
+	state    *fsm.State
+	commands []fsm.Command
+	notes    []string // who has given what to the flow; these are not among the commands
+}
+
+func (r *replica) State() *fsm.State      { return r.state }
+func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
+
+func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
+	if note, is := cmd.(*fsm.RecordNote); is && strings.HasPrefix(note.Act, "restore.") {
+		r.notes = append(r.notes, note.Actor.Name+" "+note.Act)
+	} else {
+		r.commands = append(r.commands, cmd)
+	}
+	return 0, nil
+}
+
+// add gives the machine a backup, and returns its name.
+func (m *machine) add(a archive) string {
+	m.t.Helper()
+	return m.addBytes(a.write(m.t))
+}
+
+func (m *machine) addBytes(content []byte) string {
+	m.t.Helper()
+	added, err := m.Add(console, "", bytes.NewReader(content))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return added.Name
+}
+
+func (m *machine) unlock(code string) {
+	m.t.Helper()
+	if err := m.Unlock(console, []byte(code)); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *machine) answer(actor fsm.Actor, a Answers) {
+	m.t.Helper()
+	if err := m.Continue(actor, a); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *machine) view(actor fsm.Actor) View {
+	m.t.Helper()
+	v, err := m.View(m.t.Context(), actor)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return v
+}
+
+// unlockedPlan enters the recovery code, and returns the plan.
+func (m *machine) unlockedPlan() *Plan {
+	m.t.Helper()
+	m.unlock(recoveryCode)
+	return m.view(console).Plan
+}
+
+// round returns a round that has listed the files.
+func (m *machine) round() *round {
+	r := m.newRound(m.member)
+	r.files = candidates(must(m.files.list()), r.s)
+	return r
+}
+
+// checkText fails unless one of some sentences contains want. If want is empty, there must be none.
+func checkText(t *testing.T, what string, got []string, want string) {
+	t.Helper()
+	if (want == "" && len(got) > 0) || !strings.Contains(strings.Join(got, "\n"), want) {
+		t.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+// checkStep compares the state and the need of a step, and looks for a text in its sentences.
+func checkStep(t *testing.T, got Step, state State, need Need, says string) {
+	t.Helper()
+	text := strings.Join(append([]string{got.Text}, got.Problems...), " ")
+	if got.State != state || got.Need != need || !strings.Contains(text, says) {
+		t.Errorf("got a step that is %s, needs %q and says %q\nwant one that is %s, needs %q and says %q", got.State, got.Need, text, state, need, says)
+	}
+}

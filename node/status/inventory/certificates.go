@@ -1,0 +1,92 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/status/register"
+	"github.com/keyferry/keyferry/node/status/situation"
+)
+
+// A Certificate is an entry of the register, or one that a key had when it ended.
+type Certificate struct {
+	Slot       string
+	Key, Label string // fingerprint and label of the listed key that it certifies, if there is one
+	SHA256     string // empty if the cluster has only recorded its main fields
+	Subject    string
+	Issuer     string // empty if this node does not know its name
+	Serial     string // hexadecimal
+	NotAfter   time.Time
+	State      string // a register.State
+	SignedBy   string // fingerprint of the cluster's key that has signed it
+	Note       string
+}
+
+// certificateOf converts an entry of the register.
+func certificateOf(r *register.Certificate) Certificate {
+	c := Certificate{Slot: r.Slot, Label: r.Label, SHA256: r.SHA256, Subject: r.Subject, Serial: r.Serial, NotAfter: r.Until, State: string(r.State)}
+	if r.Issuer != nil {
+		c.Issuer = r.Issuer.Subject
+		c.SignedBy = r.Issuer.Key
+	}
+	if r.Revoked != nil {
+		c.Note = "It was revoked at " + timestamp(r.Revoked.Time) + " (" + r.Revoked.Reason + ")."
+	}
+	return c
+}
+
+// lastCertificates returns the certificates that a key had on its last token.
+func lastCertificates(k *Key, last fsm.Held) (list []Certificate) {
+	for _, c := range last.Summaries.Items() {
+		if !c.Foreign && !c.Unreadable && !c.Placeholder {
+			list = append(list, Certificate{Slot: k.Slot, Key: k.Fingerprint, Label: k.Label, SHA256: c.SHA256, Subject: c.Subject, Serial: c.Serial,
+				NotAfter: c.Until, State: string(register.Removed)})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
+	return list
+}
+
+// listCertificates returns all certificates and what the list may lack, and gives the keys on tokens their certificates.
+func listCertificates(s *situation.Situation, keys []Key) (list []Certificate, gaps []string) {
+	byRef := make(map[register.KeyRef]*Key, len(keys))
+	for i, k := range keys {
+		byRef[register.KeyRef{Slot: k.Slot, Key: k.Fingerprint}] = &keys[i]
+	}
+
+	r := register.Of(s)
+	listed := map[[2]string]bool{} // by serial number and expiry, which all sources have
+	for _, entry := range r.All {
+		if entry.State == register.Needed {
+			continue
+		}
+
+		c := certificateOf(entry)
+		if k := byRef[register.KeyRef{Slot: entry.Slot, Key: entry.Key}]; k != nil {
+			c.Key = k.Fingerprint
+			if entry.Kind == register.OfKey {
+				k.Certificates = append(k.Certificates, c)
+			}
+		}
+		listed[[2]string{c.Serial, timestamp(c.NotAfter)}] = true
+		list = append(list, c)
+	}
+
+	for _, k := range keys {
+		for _, c := range k.Certificates {
+			if !listed[[2]string{c.Serial, timestamp(c.NotAfter)}] {
+				list = append(list, c)
+			}
+		}
+	}
+
+	for _, gap := range r.Gaps(register.Filter{}) {
+		gaps = append(gaps, gap.Note)
+	}
+	return list, gaps
+}
+
+// name returns what people call the certificate.
+func (c Certificate) name() string { return cmp.Or(c.Subject, c.Label, "Certificate") }

@@ -1,0 +1,119 @@
+package situation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+)
+
+// TestExpiry: the node has no token in the slot, and no node has it open.
+func TestExpiry(t *testing.T) {
+	now := time.Now()
+	summary := func(days int) fsm.CertificateSummary {
+		return fsm.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
+	}
+
+	held := func(changed int, list ...fsm.CertificateSummary) fsm.Held {
+		h := fsm.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: fsm.ListOf(list...)}
+		for _, c := range list {
+			h.Certs = fsm.NewCerts(append(h.Certs.List(), c.SHA256))
+		}
+		return h
+	}
+
+	soon := summary(9)
+	late := summary(900)
+	foreign := summary(901)
+	foreign.Foreign = true
+	moved := held(-1, soon, foreign) // the same certificates, but only its own has the key's ID
+	moved.Summaries = fsm.ListOf(soon)
+	moved.StoredSince = now
+	old := held(-1, soon)
+	old.Summaries = fsm.List[fsm.CertificateSummary]{}
+	read := issuing.Catalog{}
+	read.Add(issuing.BriefOf("ab", soon))
+	const expires, unknown = "The certificate of key root in slot ca expires in 9 days.", "The expiry of the certificate of 1 key in slot ca is not known."
+
+	cache := new(certificatesCache) // shared, so that each case is also a change of the one before
+	for _, c := range []struct {
+		name     string
+		protocol int
+		a, b     fsm.Held
+		read     issuing.Catalog
+		want     string // the beginning of the text and the remedy
+	}{
+		{"valid", 5, held(-1, late), held(-1, late), nil, ""},
+		{"expires on both nodes", 5, held(-1, soon), held(-1, soon), nil, expires},
+		{"renewed on one", 5, held(-2, soon), held(-1, late), nil, ""},
+		{"put back on one", 5, held(-1, soon), held(-2, late), nil, expires},
+		{"beside its successor", 5, held(-1, late, soon), held(-1, late, soon), nil, ""},
+		{"beside that of another key", 5, held(-1, soon, foreign), held(-1, soon, foreign), nil, expires},
+		{"beside that of another key on one", 5, moved, held(-1, soon, foreign), nil, expires},
+		{"deleted on one", 5, held(0), held(-1, soon), nil, expires},
+		{"closed since the upgrade", 5, old, old, nil, unknown + " Activate the slot once"},
+		{"opened on one", 5, old, held(-1, soon), nil, expires},
+		{"renewed on one since", 5, old, held(0, late), nil, ""},
+		{"during an upgrade", 4, old, old, nil, unknown + " Upgrade all nodes"},
+		{"read here during an upgrade", 4, old, old, read, expires},
+		{"unreadable", 5, held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
+			"Key root in slot ca has a certificate that cannot"},
+	} {
+		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: c.protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
+			Keys: map[string]map[string]fsm.Inventory{"ca": {
+				"a": {Keys: map[string]fsm.Held{"ab": c.a}}, "b": {Keys: map[string]fsm.Held{"ab": c.b}}}}}
+		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
+		v.ownTasks = []issuing.Task{{Slot: "ca", Fingerprint: "ab"}} // outdated: it has a certificate by now
+		v.checkCertificates(cache.of(s))
+		list := slices.Concat(v.CertificateProblems(), v.unknownExpiryProblems())
+		if len(list) != min(len(c.want), 1) || (len(list) == 1 && (!strings.HasPrefix(list[0].Text+" "+list[0].Remedy, c.want) || list[0].note())) {
+			t.Errorf("%s: %+v", c.name, list)
+		}
+
+		if notes := v.foreignCertificateProblems(); (len(notes) == 1) != strings.HasPrefix(c.name, "beside that of another key") {
+			t.Errorf("%s: the notes on certificates of other keys are %+v", c.name, notes)
+		}
+
+		known := c.want == "" || c.want == expires
+		if v.Sees(certificateExpires.of("", "ca", "ab")) != known || (len(v.CAs) == 1) != known {
+			t.Errorf("%s: known should be %v; CAs: %+v", c.name, known, v.CAs)
+		}
+		if v.IsLocal(certificateExpires.Code) != (c.protocol < fsm.ProtocolSummaries) {
+			t.Errorf("%s: nodes tell each other of the problem only during an upgrade", c.name)
+		}
+	}
+}
+
+func TestHistoryFills(t *testing.T) {
+	v := &Situation{State: new(fsm.State)}
+	for v.State.Certificates.RemovedPercent() < historyWarning {
+		if list := v.historyProblems(); len(list) > 0 {
+			t.Fatalf("too early: %+v", list)
+		}
+		v.State.Certificates = append(v.State.Certificates, fsm.CertificateRecord{As: fsm.KeptRemoved, DER: [][]byte{make([]byte, 1<<20)}})
+	}
+	if list := v.historyProblems(); len(list) != 1 || !strings.Contains(list[0].Text, "81% full") {
+		t.Errorf("%+v", list)
+	}
+}
+
+// A restart makes a node forget how many keys it could not list.
+func TestFullSlotThatIsClosed(t *testing.T) {
+	inv := fsm.Inventory{Keys: map[string]fsm.Held{}}
+	for !inv.Full() {
+		inv.Keys[fmt.Sprint(len(inv.Keys))] = fsm.Held{}
+	}
+	for state, want := range map[fsm.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
+		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &fsm.State{Nodes: map[string]fsm.Node{"a": {}},
+			Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {State: state}}}},
+			Keys:  map[string]map[string]fsm.Inventory{"ca": {"a": inv}}}}
+		if list := v.reportProblems(); len(list) != want {
+			t.Errorf("%s: %+v", state, list)
+		}
+	}
+}

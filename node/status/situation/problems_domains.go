@@ -1,0 +1,53 @@
+package situation
+
+import (
+	"github.com/keyferry/keyferry/node/domains"
+	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/words"
+)
+
+var (
+	outsideDomain = define(Kind{Code: "outside_domain", severity: Warn,
+		Says:   "The token of {node} is not in the key domain of slot {subject}.",
+		plural: "Tokens of {nodes} are not in the key domains of {subjects}.",
+		remedy: "Outside the domain, the token neither gets nor creates private keys. If it lacks the domain key, let it join: " +
+			"on the slot’s page, or with keyferry domains join on {node}. If it fails a test, remove the cause; the node then tests it again."})
+	domainLocked = define(Kind{Code: "domain_locked", severity: Bad, Plain: true,
+		Says:   "Only the previous recovery code or smart cards open the key domain of slot {subject}.",
+		plural: "Only the previous recovery code or smart cards open the key domains of {subjects}.",
+		remedy: "Keep them: without them or a spare code, its keys can no longer be restored, or copied to a new token. " +
+			"Run keyferry domains relock on the node on which they were replaced. If they are lost, add --spare and enter the domain’s spare code."})
+	keysExposed = define(Kind{Code: "keys_exposed", severity: Warn, Plain: true,
+		Says:   "The key domain of slot {subject} does not protect all private keys on {node}.",
+		plural: "The key domains of {subjects} do not protect all private keys on {nodes}.",
+		remedy: "The node protects new keys within seconds. If this stays, its log names the key: replace it with one that has CKA_WRAP_WITH_TRUSTED."})
+)
+
+// domainProblems reports the tokens and keys that a key domain does not protect, and domains that cannot be restored.
+func (v *Situation) domainProblems() (list []Problem) {
+	for _, label := range v.State.Labels() {
+		if v.State.Labeled(label).Domain.ID == "" {
+			continue
+		}
+
+		d := domains.ViewOf(v.State, label)
+		path := paths.Domain(label)
+		if !d.Opens {
+			list = append(list, domainLocked.problem("", label).withLink(path, "Relock domain"))
+		}
+
+		for _, t := range d.Tokens {
+			switch {
+			case v.State.Slots[label].Seats[t.Node].Waits: // its admission comes first
+			case !t.Joined:
+				list = append(list, outsideDomain.problem(t.Node, label).withLink(path, "Show domain").
+					withText("The token of %s is not in the key domain of slot %s: %s.", t.Node, label, t.Problem))
+			case t.Exposed > 0:
+				list = append(list, keysExposed.problem(t.Node, label).withLink(path, "Show domain").
+					withText("The key domain of slot %s does not protect %s on %s.", label, words.Plural(t.Exposed, "private key"), t.Node))
+			}
+		}
+	}
+
+	return list
+}

@@ -1,0 +1,369 @@
+package source
+
+import (
+	"encoding/json"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keysync"
+	"github.com/keyferry/keyferry/node/notify"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/node/slots/apps"
+	"github.com/keyferry/keyferry/node/status/situation"
+)
+
+// canary is the label of every key, and is in the text of every error.
+const canary = "CANARY"
+
+// twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
+func twoNodes() *situation.Situation {
+	now := time.Now()
+	s := &fsm.State{
+		Nodes: map[string]fsm.Node{},
+		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
+		Keys:  map[string]map[string]fsm.Inventory{"ca": {}},
+	}
+	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
+		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
+	for _, name := range []string{"node1", "node2"} {
+		s.Nodes[name] = fsm.Node{Name: name, Protocol: protocol, Status: fsm.Connected, WebURL: "https://" + name}
+		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
+		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
+		v.Seen[name] = acts.Seen{Answers: true}
+	}
+	return v
+}
+
+func compareKeys(v *situation.Situation) *situation.Situation {
+	v.Coverage = coverage.Of(v.State, func(name string) acts.Seen { return v.Seen[name] }, v.Now)
+	v.Summary = coverage.Summarize(v.Coverage)
+	return v
+}
+
+type change func(*situation.Situation)
+
+func seat(state fsm.SeatState) change {
+	return func(v *situation.Situation) {
+		v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", Serial: "node2", Mode: fsm.Manual, State: state, Reason: canary}
+	}
+}
+
+func offline(v *situation.Situation)    { v.Seen["node2"] = acts.Seen{Error: canary} }
+func noMajority(v *situation.Situation) { v.Status.Quorum = false }
+func closedHere(v *situation.Situation) { v.Slots[0].State = fsm.Down }
+func lacksKey(v *situation.Situation)   { clear(v.State.Keys["ca"]["node2"].Keys) }
+func adminShut(v *situation.Situation)  { v.AdminOpen = false }
+func diskFull(v *situation.Situation) {
+	v.Seen["node2"] = acts.Seen{Answers: true, Health: acts.Health{DiskFull: true}}
+}
+func moduleDown(v *situation.Situation) { v.Modules["hsm"] = modules.Health{Err: errors.New(canary)} }
+func expires(v *situation.Situation) {
+	v.Tasks = []issuing.Task{{Slot: "ca", Label: canary, Fingerprint: "ab", Ends: v.Now.Add(time.Hour)}, {Slot: "ca", Label: canary, Fingerprint: "cd"}}
+}
+func expiryUnknown(v *situation.Situation) {
+	v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "ca", Label: canary, Fingerprint: "ab"}, {Slot: "ca", Label: canary, Fingerprint: "ef", Unreadable: true}}
+}
+func upgraded(v *situation.Situation) {
+	for name, n := range v.State.Nodes {
+		n.Protocol = fsm.ProtocolSummaries
+		v.State.Nodes[name] = n
+	}
+}
+func request(v *situation.Situation) {
+	v.State.Approvals = map[string]fsm.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: fsm.Actor{Name: "alice"},
+		State: fsm.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
+}
+
+func after(changes ...change) *situation.Situation {
+	v := twoNodes()
+	for _, c := range changes {
+		c(v)
+	}
+	return compareKeys(v)
+}
+
+func find(t *testing.T, v *situation.Situation, kind string) notify.Problem {
+	t.Helper()
+	found := observe(v, true, nil).Found
+	i := slices.IndexFunc(found, func(f notify.Problem) bool { return f.Kind == kind })
+	if i < 0 {
+		t.Fatalf("no %s in %+v", kind, found)
+	}
+	return found[i]
+}
+
+// A recipient of urgent problems learns of a key that no node can use. Only one that may get labels learns its name.
+func TestUnusableKeyIsUrgent(t *testing.T) {
+	onlyOnNode2 := func(v *situation.Situation) { clear(v.State.Keys["ca"]["node1"].Keys) }
+	f := find(t, after(onlyOnNode2, offline), "keys_unusable")
+	if f.Severity != situation.Bad || f.Wording.Text != "No node can use some keys of slot ca." || !strings.Contains(f.Labeled.Text, canary) {
+		t.Errorf("%+v", f)
+	}
+
+	open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Subject: f.Subject}}
+	if s := observe(after(onlyOnNode2, seat(fsm.Down)), true, open); len(s.Over) > 0 {
+		t.Errorf("it ends while the slot is still closed: %+v", s)
+	}
+	if s := observe(after(onlyOnNode2), true, open); len(s.Over) != 1 {
+		t.Errorf("it does not end: %+v", s)
+	}
+}
+
+// Each problem leaves the status page in the hidden situation, and is over only in the healthy one.
+func TestHiddenIsNotOver(t *testing.T) {
+	for _, c := range []struct {
+		kind   string
+		begins change
+		hidden []change
+	}{
+		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Down), offline}},
+		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Broken)}},
+		{"slot_closed", seat(fsm.Down), []change{noMajority}},
+		{"slot_broken", seat(fsm.Broken), []change{seat(fsm.Down)}},
+		{"disk_full", diskFull, []change{offline}},
+		{"keys_missing", lacksKey, []change{lacksKey, offline}},
+		{"keys_missing", lacksKey, []change{lacksKey, seat(fsm.Down)}},
+		{"admin_token_closed", adminShut, []change{adminShut, moduleDown}},
+		{"certificate_expires", expires, []change{expiryUnknown}},
+		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Removed = v.Now }}},
+		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Node = "node2" }}},
+		{notify.KindApproval, request, []change{noMajority}},
+	} {
+		f := find(t, after(c.begins), c.kind)
+		open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
+		if s := observe(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
+			t.Errorf("%s is not hidden: %+v", c.kind, s)
+		}
+		if s := observe(after(), true, open); len(s.Over) != 1 {
+			t.Errorf("%s does not end: %+v", c.kind, s)
+		}
+	}
+}
+
+// A node that is offline with all keys does not keep a gap open that another node has closed.
+func TestGapEndsBesideAnOfflineNode(t *testing.T) {
+	f := find(t, after(lacksKey), "keys_missing")
+	if s := observe(after(offline), true, []fsm.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
+		t.Errorf("%+v", s)
+	}
+}
+
+// After an upgrade only the leader reports an expiry, but the witness of an earlier notice is still asked about its end.
+func TestExpiryAcrossUpgrade(t *testing.T) {
+	before := find(t, after(expires), "certificate_expires")
+	since := find(t, after(expires, upgraded), "certificate_expires")
+	if before.ID != since.ID || before.Witness != "node1" || since.Witness != "" {
+		t.Errorf("before: %+v, since: %+v", before, since)
+	}
+	open := []fsm.Notice{{ID: before.ID, Kind: before.Kind, Subject: before.Subject}}
+	same := func(f notify.Problem) bool { return f.ID == since.ID }
+	if s := observe(after(expires, upgraded), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
+		t.Errorf("a follower reports %+v", s)
+	}
+	if s := observe(after(upgraded), false, open); len(s.Over) != 1 {
+		t.Errorf("it does not end: %+v", s)
+	}
+}
+
+func TestIDIsTheSameEverywhere(t *testing.T) {
+	alone := find(t, after(seat(fsm.Down)), "slot_closed")
+	onItsNode := find(t, after(closedHere, func(v *situation.Situation) {
+		v.Now = v.Now.Add(time.Hour)
+		v.Node = "node2"
+	}), "slot_closed")
+
+	var both []string
+	for _, f := range observe(after(seat(fsm.Down), closedHere), true, nil).Found {
+		if f.Kind == "slot_closed" {
+			both = append(both, f.ID)
+		}
+	}
+
+	if alone.ID != onItsNode.ID || len(both) != 2 || both[1] != alone.ID || both[0] == alone.ID {
+		t.Errorf("%s, on its node %s, with another closed slot %v", alone.ID, onItsNode.ID, both)
+	}
+}
+
+// All but Labeled may reach any recipient, and partly the replicated state.
+func TestLabelsAreOnlyInLabeled(t *testing.T) {
+	others := func(v *situation.Situation) {
+		s := v.State
+		key := keysync.WaitingKey{Key: coverage.KeyName{Label: canary, ID: canary}, Reason: canary, Deletion: &coverage.Deletion{}}
+		lost := key
+		postponed := key
+		lost.Deletion, postponed.Deletion = &coverage.Deletion{Loss: true}, &coverage.Deletion{Postponed: true}
+		v.Waiting = []keysync.Waiting{{
+			Slot:      "ca",
+			Releases:  []keysync.WaitingKey{key},
+			Removed:   []keysync.WaitingKey{key},
+			Deletions: []keysync.WaitingKey{key, lost, postponed},
+		}}
+		v.Audit.Damage = canary
+		v.Audit.Alerts = 1
+		v.Audit.Syslog.Error = canary
+		v.Swappable = canary
+		v.AdminRefused = errors.New(canary)
+		v.Reloaded.Error = canary
+		v.Slots[0].Unnoticed = canary
+		v.Slots[0].Loose = 1
+		v.Slots[0].CodeRefused = true
+		v.Limits = []modules.KeyLimit{{Slot: "ca", Why: canary, Remedy: canary}}
+		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
+		v.Seen["node1"] = acts.Seen{
+			Answers: true,
+			Health:  acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}},
+		}
+		v.Failing = []fsm.NoticeRecipient{{Name: "ops", Failures: 4}}
+		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]fsm.Run{"node1": {Detail: canary}}, Restart: fsm.Restart{Kind: "unit"}}}
+		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "ca", Label: canary}},
+			Keys: map[string]fsm.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {Problem: canary}}}}}
+		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
+		s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Target: "nas", Error: canary}}}
+	}
+
+	kinds := map[string]bool{}
+	labeled := map[string]bool{}
+	for _, v := range []*situation.Situation{after(lacksKey, expires, expiryUnknown, request, moduleDown, others),
+		after(seat(fsm.Broken), closedHere, noMajority), after(offline)} {
+		for _, f := range observe(v, true, nil).Found {
+			kinds[f.Kind] = true
+			if strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
+				labeled[f.Kind] = true
+			}
+			f.Labeled = describe(fsm.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
+			if all, _ := json.Marshal(f); strings.Contains(string(all), canary) || !strings.HasPrefix(f.Wording.URL, "https://node") {
+				t.Errorf("%s", all)
+			}
+		}
+	}
+
+	t.Logf("%d kinds, %d with the canary", len(kinds), len(labeled))
+	if len(kinds) < 30 || len(labeled) < 18 {
+		t.Errorf("too few problems were tried: %v", labeled)
+	}
+}
+
+func TestNoMessageSaysThisNode(t *testing.T) {
+	relative := regexp.MustCompile(`(?i)\b(here|this (node|console|side|one|machine))\b`)
+	for _, c := range []struct {
+		kind, says string
+		change     change
+	}{
+		{"no_majority", "node1 cannot reach a majority", noMajority},
+		{"node_offline", "node2 has been offline since node1 started", offline},
+		{"admin_token_closed", "imported on node1.", adminShut},
+		{"admin_token_closed", "remove node1 from the cluster", func(v *situation.Situation) { v.AdminRefused = errors.New("refused") }},
+		{"tls_certificate_expires", "connections from node1", func(v *situation.Situation) { v.CertificateEnds = v.Now.Add(time.Hour) }},
+		{"node_removed", "WebConf on node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
+		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
+		{"audit_damaged", "node1 reports: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
+		{"slot_broken", "on node2: the token is missing", func(v *situation.Situation) {
+			v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", State: fsm.Broken, Reason: "the token is missing"}
+		}},
+	} {
+		f := find(t, after(c.change), c.kind)
+		if all := strings.Join([]string{f.Wording.Text, f.Wording.Remedy, f.Labeled.Text, f.Labeled.Remedy}, " "); relative.MatchString(all) ||
+			!strings.Contains(all, c.says) {
+			t.Errorf("%s should say %q: %s", c.kind, c.says, all)
+		}
+	}
+}
+
+func TestAnEndHasNoRemedy(t *testing.T) {
+	v := after()
+	if w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestAnEndByARestoreSaysSo(t *testing.T) {
+	restored := time.Unix(1000, 0)
+	state := &fsm.State{}
+	state.Backup.After = &fsm.Restored{Time: restored}
+	for ended, want := range map[time.Time]bool{restored: true, restored.Add(time.Minute): false} {
+		w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: ended}, state, "", ended)
+		if strings.Contains(w.Text, "restored from a backup") != want {
+			t.Errorf("ended at %s: %s", ended, w.Text)
+		}
+	}
+}
+
+func TestWordsOfARequest(t *testing.T) {
+	v := after(request)
+	a := v.State.Approvals["r1"]
+	a.Slot = "ca"
+	v.State.Approvals["r1"] = a
+	if got := find(t, v, notify.KindApproval).Wording.Text; got != "alice asks for approval: Destroy key on every node (slot ca)." {
+		t.Error(got)
+	}
+
+	a.Act = "node.remove"
+	a.Object = "node/node2"
+	a.Slot = ""
+	end := fsm.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
+	for state, want := range map[fsm.ApprovalState]string{
+		fsm.ApprovalUsed: "was approved", fsm.ApprovalFailed: "was approved, but could not be carried out",
+		fsm.ApprovalRejected: "was rejected", fsm.ApprovalWithdrawn: "was withdrawn", fsm.ApprovalWaiting: "has expired",
+	} {
+		a.State = state
+		v.State.Approvals["r1"] = a
+		if got := describe(end, v.State, "", a.Expires).Text; got != "The request of alice "+want+": Remove node (node node2)." {
+			t.Errorf("%s: %s", state, got)
+		}
+	}
+
+	if got := describe(end, after().State, "", v.Now).Text; got != "Request r1 no longer waits for approval." {
+		t.Errorf("a forgotten request: %s", got)
+	}
+}
+
+// Just after its start, a node confirms the end of a request that its state has, and no other.
+func TestEndsAfterAStart(t *testing.T) {
+	v := after(request)
+	v.Now = v.State.Approvals["r1"].Expires
+	open := []fsm.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
+		{ID: "module", Kind: "module_down", Node: "node1", Subject: "r1"}}
+	if over := observe(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
+		t.Errorf("over: %v", over)
+	}
+}
+
+func TestRoles(t *testing.T) {
+	state := func(protocols ...int) *fsm.State {
+		s := &fsm.State{Nodes: map[string]fsm.Node{}}
+		for i, name := range []string{"a", "b", "c"} {
+			s.Nodes[name] = fsm.Node{Protocol: protocols[i], Status: fsm.Connected}
+		}
+		return s
+	}
+
+	for name, c := range map[string]struct {
+		state     *fsm.State
+		leader    string
+		answering []string
+		want      notify.Role
+	}{
+		"leads":                     {state(4, 4, 4), "b", []string{"a", "c"}, notify.Leader},
+		"follows":                   {state(4, 4, 4), "c", []string{"c"}, notify.Follower},
+		"no majority":               {state(4, 4, 4), "", nil, notify.Alone},
+		"joins":                     {&fsm.State{}, "", nil, notify.Follower},
+		"first upgraded":            {state(3, 4, 4), "a", []string{"a", "c"}, notify.StandIn},
+		"second upgraded":           {state(4, 4, 3), "b", []string{"a", "c"}, notify.Follower},
+		"first upgraded is offline": {state(4, 4, 3), "c", []string{"c"}, notify.StandIn},
+	} {
+		if got := role(c.state, cluster.Status{Node: "b", Leader: c.leader, Quorum: c.leader != ""}, c.answering); got != c.want {
+			t.Errorf("%s: role %d, want %d", name, got, c.want)
+		}
+	}
+}

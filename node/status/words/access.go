@@ -1,0 +1,123 @@
+package words
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster/fsm"
+)
+
+// PolicyWord names an action that a policy or a request can cover.
+func PolicyWord(act string) string {
+	if w, ok := policyWords[act]; ok {
+		return w
+	}
+	if name := fsm.PlainAct(act); name != act {
+		return name
+	}
+	return ActWord(act)
+}
+
+// policyWords holds the display names of the actions that need approval by the policies on other actions. Buttons use them, too.
+var policyWords = map[string]string{
+	"certificate.import":   "Import certificate for another purpose",
+	"api-token.create":     "Create API token",
+	"signing.change":       "Change client",
+	"signing.code":         "Create enrollment code or PIN",
+	"signing.resume":       "Open client",
+	"signing.open":         "Open client",
+	"crl.set":              "Change settings of a CRL",
+	"crl.sign":             "Sign CRL",
+	"crl.import":           "Import CRL",
+	"crl.confirm":          "Confirm that no later CRL exists",
+	"policy.remove":        "Remove policy",
+	"policy.adopt-set":     "Switch on a set of policies",
+	"policy.leave-set":     "Switch off a set of policies",
+	"deletions.confirm":    "Delete keys on the other nodes now",
+	"destruction.withdraw": "Withdraw the order to destroy a key",
+	"destructions.forget":  "Forget old orders to destroy keys",
+	"keys.confirm-loss":    "Confirm the loss of keys",
+	"escrow.create":        "Create master escrow key",
+	"escrow.default":       "Choose the slot for escrow",
+	"escrow.drop":          "Remove key from escrow",
+	"escrow.take":          "Keep key in escrow",
+	"key.create":           "Create key with escrow",
+	"key.export":           "Export key",
+	"key.import":           "Import key with escrow",
+	"key.purpose":          "Change the purpose of a key",
+	"key.rename":           "Rename key",
+	"backup.card":          "Give smart card to another person",
+	"domain.create":        "Give a slot a key domain",
+	"domain.join":          "Let a token join a key domain",
+	"domain.replace":       "Replace a key domain",
+	"domain.relock":        "Let the current recovery code open a key domain",
+	"domain.spare":         "Create spare code of a key domain",
+	"domain.remove-spare":  "Remove spare code of a key domain",
+	"slot.wrapping-key":    "Choose the wrapping key of a slot",
+	"slot.isolate":         "Isolate a slot, or end that",
+	"slot.forget":          "Forget removed tokens of a slot",
+}
+
+// officersDecide describes the changes that widen access and need a security officer, by the action of their policy.
+var officersDecide = map[string]string{
+	"slot.set-mode":  "who gets the authentication code of a token",
+	"custody.put":    "who the custodians are",
+	"seat.level":     "whether keys may be on a token of a lower security level",
+	"slot.partition": "what keys may be used for, and by which accounts",
+	"account.put":    "which people work with keys",
+	"export.open":    "which other systems get keys",
+}
+
+func requiredApprovers(r fsm.Requirement) string {
+	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
+	if r.Slot != "" {
+		who = fmt.Sprintf("%s by the own officers of slot %s", Plural(r.Needs, "approval"), r.Slot)
+	}
+	if r.Signed {
+		who += ", signed with a passkey"
+	}
+	return who
+}
+
+// Requirement says why a request needs approval, and by whom.
+func Requirement(r fsm.Requirement) string {
+	who := requiredApprovers(r)
+	if !r.Officer {
+		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
+	}
+
+	what, known := officersDecide[r.Act]
+	if !known {
+		what = "who can obtain keys"
+	}
+	return fmt.Sprintf("%s, even without a policy: security officers decide %s.", who, what)
+}
+
+// Right describes a permission. It also completes the sentence "you need the role ... to".
+func Right(p fsm.Permission) string { return rights[p] }
+
+var rights = map[fsm.Permission]string{
+	fsm.MayView:           "View everything",
+	fsm.MayManageAccounts: "Manage accounts, roles and temporary passwords",
+	fsm.MayManageNodes:    "Invite and remove nodes",
+	fsm.MayManageTrust:    "Change trust between nodes",
+	fsm.MayManageCodes:    "Change who holds the authentication code of a slot, or forget its removed tokens",
+	fsm.MayManageSlots:    "Create slots and change their authentication codes",
+	fsm.MayActivate:       "Activate and deactivate slots",
+	fsm.MayManageKeys:     "Create, import, export, rename, remove and destroy keys",
+	fsm.MaySynchronize:    "Release keys and create or import packages",
+	fsm.MayManageApps:     "Add, change and remove applications",
+	fsm.MayRestartApps:    "Restart applications",
+	fsm.MayManagePolicies: "Set approval policies",
+	fsm.MayApprove:        "Approve requests (each policy names a role)",
+	fsm.MayTendCodes:      "Check stored codes and replace generated codes",
+	fsm.MayExportAudit:    "Export the audit log",
+	fsm.MayManageBackups:  "Create the recovery code and schedule backups",
+	fsm.MayMakeBackups:    "Create and download backups",
+	fsm.MayDrill:          "Run drills of backups, with the recovery code",
+	fsm.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
+	fsm.MayRecover:        "Recover keys from escrow, with the approval of others",
+	fsm.MayCloseExports:   "Close an export of keys",
+	fsm.MayWithdraw:       "Withdraw own requests for approval",
+	fsm.MayKeepAccount:    "Change own password and login methods, and create API tokens",
+	fsm.MayRevokeTokens:   "Revoke own API tokens",
+}

@@ -1,0 +1,165 @@
+package timeline
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/status/register"
+	"github.com/keyferry/keyferry/node/status/situation"
+)
+
+var now = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func inDays(n int) time.Time { return now.AddDate(0, 0, n) }
+
+func of(state *fsm.State, user string) *Timeline {
+	s := &situation.Situation{Now: now, Node: "node1", State: state}
+	return For(s, register.Of(s), fsm.Actor{Kind: fsm.ByAccount, Name: user})
+}
+
+func signed(subject string, until time.Time) fsm.IssuedCertificate {
+	return fsm.IssuedCertificate{Slot: "Slot01", Key: "ca", Subject: "CN=" + subject, Serial: fmt.Sprintf("%x", until.Unix()), Until: until, Time: inDays(-365)}
+}
+
+func TestAxis(t *testing.T) {
+	lastX := 0.0
+	lastBin := 0
+	for left := -time.Hour; left < 25*365*day; left += 5 * time.Hour {
+		bin, x := place(left)
+		if x < lastX || x > laterX || bin < lastBin || bin > lastBin+1 {
+			t.Fatalf("%s is in bin %d at %f, after bin %d at %f", left, bin, x, lastBin, lastX)
+		}
+		lastX = x
+		lastBin = bin
+	}
+
+	for i, p := range periods {
+		at, _ := place(p.end)
+		after, _ := place(p.end + time.Second)
+		if column(at) != i+1 || column(after) != i+2 {
+			t.Errorf("the table counts %s in column %d, and what follows in %d", p.Label, column(at), column(after))
+		}
+	}
+}
+
+func TestCertificates(t *testing.T) {
+	state := statetest.New(1, 1, 0, now)
+	if of(state, "") != nil {
+		t.Error("there is a timeline of nothing")
+	}
+
+	state.Issued = []fsm.IssuedCertificate{
+		signed("forgotten", inDays(-31)), signed("lapsed", inDays(-2)), signed("renewed", inDays(-1)), signed("renewed", inDays(300)),
+		signed("soon", inDays(5)), signed("distant", inDays(9000)), signed("endless", time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)),
+	}
+	l := of(state, "").Lanes[0]
+
+	var dots []string
+	for _, d := range l.Dots {
+		dots = append(dots, d.Class+" "+d.Title)
+	}
+	want := []string{"info distant: 2051-08-23", "info renewed: 2027-10-28", "warn soon: 2027-01-06", "bad lapsed: 2026-12-30"}
+	if !slices.Equal(dots, want) || l.Next.Name != "soon" || fmt.Sprint(l.Counts) != "[1 1 0 0 1 0 0 1]" {
+		t.Errorf("the dots are %q, the next is %s, and the counts are %v", dots, l.Next.Name, l.Counts)
+	}
+}
+
+func TestSizeIsFixed(t *testing.T) {
+	state := statetest.New(1, 1, 0, now)
+	for i := range fsm.MaxIssued {
+		state.Issued = append(state.Issued, signed(fmt.Sprint(fsm.MaxIssued-i), now.Add(time.Duration(fsm.MaxIssued-i)*10*time.Hour)))
+	}
+
+	line := of(state, "")
+	l := line.Lanes[0]
+	if l.Total != fsm.MaxIssued || len(l.Dots) != laterBin || len(line.Upcoming) != maxUpcoming || line.Upcoming[maxUpcoming-1].Name != "10" {
+		t.Errorf("%d items have %d dots, and the next are %+v", l.Total, len(l.Dots), line.Upcoming)
+	}
+}
+
+func TestAutomaticCRL(t *testing.T) {
+	for _, c := range []struct {
+		days  int
+		state fsm.SeatState
+		class string
+	}{{6, fsm.Active, "info automatic"}, {6, "", "info"}, {1, fsm.Active, "warn"}, {-100, fsm.Active, "bad"}} {
+		state := statetest.New(1, 1, 1, now)
+		state.Slots["Slot01"].Seats["node1"] = fsm.Seat{State: c.state}
+		key := statetest.Key("Slot01", 0, now).Fingerprint
+		state.CRLs = map[string]fsm.CRL{key: {Slot: "Slot01", Key: key, Settings: fsm.CRLSettings{On: true, Automatic: true},
+			Current: fsm.SignedCRL{ThisUpdate: inDays(c.days - 7), NextUpdate: inDays(c.days)}}}
+
+		line := of(state, "")
+		needsSomebody := c.days > 0 && !line.Automatic
+		if got := line.Lanes[0].Dots[0].Class; got != c.class || (len(line.Upcoming) > 0) != needsSomebody {
+			t.Errorf("%+v: the dot is %q, and the next are %+v", c, got, line.Upcoming)
+		}
+	}
+}
+
+// A person has to sign the next CRL if the imported one may be incomplete.
+func TestIncompleteCRLIsNotAutomatic(t *testing.T) {
+	state := statetest.New(1, 1, 1, now)
+	key := statetest.Key("Slot01", 0, now).Fingerprint
+	state.CRLs = map[string]fsm.CRL{key: {Slot: "Slot01", Key: key, Settings: fsm.CRLSettings{On: true, Automatic: true},
+		Current: fsm.SignedCRL{ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
+
+	if line := of(state, ""); line.Automatic || len(line.Upcoming) == 0 {
+		t.Errorf("automatic: %v; the next are %+v", line.Automatic, line.Upcoming)
+	}
+}
+
+func TestTokensOfOthers(t *testing.T) {
+	state := statetest.New(1, 0, 0, now)
+	state.Accounts = map[string]fsm.Account{}
+	for name, role := range map[string]string{"alice": fsm.SecurityOfficer, "bob": fsm.Auditor} {
+		state.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: role}}, APITokens: []fsm.APIToken{{ID: "ci.1", Created: now, Expires: inDays(9)}}}
+	}
+
+	for user, want := range map[string]int{"alice": 2, "bob": 1} {
+		if got := of(state, user).Lanes[0].Total; got != want {
+			t.Errorf("%s sees %d API tokens, want %d", user, got, want)
+		}
+	}
+}
+
+func TestCache(t *testing.T) {
+	var cache Cache
+	at := func(state *fsm.State, later time.Duration) *situation.Situation {
+		return &situation.Situation{Now: now.Add(later), Node: "node1", State: state}
+	}
+
+	state := statetest.New(1, 2, 0, now)
+	state.Issued = []fsm.IssuedCertificate{signed("secret", now.Add(30*time.Second))}
+	first := cache.certificatesIn(at(state, 0))
+
+	next := *state
+	next.Index++
+	if cache.certificatesIn(at(&next, time.Second)) != first {
+		t.Error("a change that concerns no certificate builds the register again")
+	}
+	for range 2 {
+		if dots := cache.For(at(state, 0), fsm.Actor{}).Lanes[0].Dots; len(dots) != 1 {
+			t.Errorf("the dots are %+v", dots)
+		}
+	}
+
+	view, _ := state.Conceal(access.Hidden{Labels: []string{"Slot01"}})
+	if line := cache.For(at(view, 0), fsm.Actor{}); line != nil {
+		t.Errorf("a view without the slot has %+v", line.Upcoming)
+	}
+
+	if l := cache.For(at(state, 31*time.Second), fsm.Actor{}).Lanes[0]; l.Expired() != 1 {
+		t.Errorf("after the expiry, the counts are %v", l.Counts)
+	}
+
+	next.Issued = append(slices.Clone(state.Issued), signed("new", inDays(90)))
+	if l := cache.For(at(&next, 31*time.Second), fsm.Actor{}).Lanes[0]; l.Total != 2 {
+		t.Errorf("after a signature, the lane has %d certificates", l.Total)
+	}
+}
