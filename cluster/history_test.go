@@ -55,6 +55,8 @@ var oneOrder = porcupine.NondeterministicModel{
 // Whatever nodes suffer meanwhile, what they answer fits one order of all that was asked, what was surely not done is not in
 // it, and the audit trail has each act as often as it was done. "make soak" makes it longer; SEED repeats a run, as far as its
 // choices go.
+//
+//make:soak
 func TestHistories(t *testing.T) {
 	seed, rounds := testenv.Seed(t), 3
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {

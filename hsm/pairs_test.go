@@ -40,6 +40,8 @@ var titles = map[string]struct{ row, column string }{
 
 // TestPairs has each stand-in, and SoftHSM itself, find out what it can do, and then sends keys from each to each. The guide has the
 // table of what travelled and the reasons why the rest did not.
+//
+//make:docs
 func TestPairs(t *testing.T) { testPairs(t, nil) }
 
 // TestPairsWithYubiHSM must get the same table with Yubico's module in place of its stand-in.

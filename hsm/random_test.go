@@ -27,6 +27,8 @@ import (
 
 // TestOnlyWhatIsNamed fills tokens with objects at random, removes, seals, renames and sweeps keys at random, and compares each
 // attribute of everything else with what it was. "make soak" makes it longer; KEYFERRY_SEED repeats a run, as far as its choices go.
+//
+//make:soak
 func TestOnlyWhatIsNamed(t *testing.T) {
 	testenv.Extended(t)
 	seed := testenv.Seed(t)

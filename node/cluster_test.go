@@ -227,6 +227,8 @@ func ship(t testing.TB, from, to *Member, slot string, receivers ...string) cove
 }
 
 // TestTravel is the main job: a key made on one node is usable on the others.
+//
+//make:race
 func TestTravel(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)

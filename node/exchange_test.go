@@ -462,6 +462,8 @@ func checkNoCodes(t testing.TB, m *Member, codes ...string) {
 }
 
 // TestRestart stops a node and starts it again: generated slots open by themselves, manual ones wait.
+//
+//make:race
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)

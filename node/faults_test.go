@@ -71,6 +71,8 @@ func TestWorkerKilledDuringImport(t *testing.T) {
 
 // TestWithoutQuorum stops two of three nodes. The third still shows its slots and can open them, refuses
 // what it cannot do, and writes down later what was done meanwhile.
+//
+//make:race
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)

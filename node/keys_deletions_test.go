@@ -139,6 +139,8 @@ func (r retiring) exchange(t *testing.T, dir string) {
 }
 
 // TestDeletionsFollow has a program delete keys on the token of node1, as in key rollovers.
+//
+//make:race
 func TestDeletionsFollow(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 3)

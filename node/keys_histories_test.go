@@ -21,6 +21,8 @@ import (
 
 // Histories of the model are replayed on real tokens, with RSA keys that have no public key object. After each step the tokens are
 // like those of the model. KEYFERRY_SOAK says how many histories are tried, KEYFERRY_SEED repeats them.
+//
+//make:soak
 func TestReplayedHistories(t *testing.T) {
 	t.Parallel()
 	seed, histories := soakSteps(t, 4)

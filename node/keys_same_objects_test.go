@@ -28,6 +28,8 @@ import (
 
 // Programs on all nodes make keys, name them later, certify them and replace certificates, each in whatever way it does that.
 // In the end all tokens have the same objects. KEYFERRY_SOAK says how many steps are tried, KEYFERRY_SEED repeats a run.
+//
+//make:soak
 func TestSameObjects(t *testing.T) {
 	t.Parallel()
 	seed, steps := soakSteps(t, 12)

@@ -273,6 +273,8 @@ func TestCopyHasCurrentUsage(t *testing.T) {
 
 // Programs rename a key and replace its certificate with random pauses between their calls, while the nodes stall at random.
 // KEYFERRY_SOAK says how many routines are tried, KEYFERRY_SEED repeats their order.
+//
+//make:soak
 func TestSlowPrograms(t *testing.T) {
 	t.Parallel()
 	seed, steps := soakSteps(t, 8)

@@ -143,6 +143,8 @@ func standInRig(name string, lifted ...string) rig {
 // TestWhichHSMs writes the first table of the guide. Each device is in a cluster with NSS, which has both ways to wrap keys. A "yes"
 // is what has happened there with the real module, "expected" the same with a stand-in, and a "no" is what was tried and refused.
 // The node identity and key domains are as the self-test reports them. Under a wrapping key, a second such device takes the place of NSS.
+//
+//make:docs
 func TestWhichHSMs(t *testing.T) {
 	t.Parallel()
 	guide := hsmtest.Passage{Path: "../docs/reference/which-hsms.md", By: "make docs and make test-devices UPDATE=1"}

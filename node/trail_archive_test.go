@@ -17,6 +17,8 @@ import (
 )
 
 // TestAuditLogOutlivesTheState: entries that have left the state are exported, survive the loss of the cluster, and reach a new node.
+//
+//make:soak
 func TestAuditLogOutlivesTheState(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
 		t.Skip("make soak-faults runs this: it writes more than 100,000 entries. Package audit tests the same with small files")

@@ -171,6 +171,8 @@ func errorOf(w *httptest.ResponseRecorder) api.Error {
 }
 
 // TestServer shares one node among the tests.
+//
+//make:docs Permissions
 func TestServer(t *testing.T) {
 	f := newFixture(t)
 	t.Run("Permissions", f.testPermissions)

@@ -18,6 +18,7 @@ var update = flag.Bool("update", false, "write the OpenAPI document and the refe
 
 const root = "../.."
 
+//make:docs
 func TestDocumentIsCurrent(t *testing.T) {
 	var examples map[string]json.RawMessage
 	if b, err := os.ReadFile("examples.json"); err != nil || json.Unmarshal(b, &examples) != nil {

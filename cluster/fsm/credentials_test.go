@@ -152,6 +152,7 @@ func TestExposedTokenStaysEnded(t *testing.T) {
 	wantReason(t, "resuming after a later event", s, step{"node1", anna, &ResumeSigningClient{Name: "build", Slot: "payments"}}, "signing-exposed")
 }
 
+//make:docs
 func TestGuideHasAllCredentials(t *testing.T) {
 	const file, begin, end = "../../docs/reference/credentials.md", "\n## A node is stolen\n", "\n## Wrong secrets\n"
 	titles := map[Event]string{NodeStolen: "A node is stolen", ForcedRecovery: "One node continues alone", ClusterRestored: "The cluster is restored",

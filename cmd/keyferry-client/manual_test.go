@@ -22,6 +22,7 @@ func TestPrintedCommandsExist(t *testing.T) {
 	}
 }
 
+//make:docs
 func TestCommandReference(t *testing.T) {
 	t.Setenv("KEYFERRY_CLIENT_SOCKET", "") // it changes a default
 	page := hsmtest.Passage{Path: "../../docs/reference/commands.md", By: "make docs, from the help of keyferry-client"}

@@ -175,6 +175,8 @@ A firewall must allow these connections:
 }
 
 // TestSettingsReference compares docs/settings.md with the code, and writes it if -update is given.
+//
+//make:docs
 func TestSettingsReference(t *testing.T) {
 	const path = "../../docs/settings.md"
 	all := settingsOf(t, reflect.TypeFor[File](), "", false)

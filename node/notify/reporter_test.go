@@ -491,6 +491,8 @@ func TestLedgerIsBounded(t *testing.T) {
 
 // TestRandomFaults has problems come and go among crashes, partitions, elections and failing recipients. The world judges each
 // message. Once all is repaired, each recipient must know exactly the problems that exist.
+//
+//make:soak
 func TestRandomFaults(t *testing.T) {
 	first := testenv.Seed(t)
 	runs := uint64(15)

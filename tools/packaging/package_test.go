@@ -131,7 +131,7 @@ func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)
 	scripts := strings.Fields(run(t, ".", "grep", "-rlE", `^#!/(bin/|usr/bin/env )(ba)?sh$`, "packaging",
-		"tools/packaging/testdata", "pkcs11/build", ".ci"))
+		"tools/packaging/testdata", "pkcs11/build", ".ci", "tools/make"))
 	run(t, ".", "shellcheck", append(scripts, "packaging/installtest/machines.sh", "packaging/installtest/steps.sh", "packaging/dogtagtest/steps.sh")...)
 }
 

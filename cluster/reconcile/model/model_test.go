@@ -49,6 +49,7 @@ func setting(name string, otherwise int) int {
 	return otherwise
 }
 
+//make:soak-models
 func TestEveryShortHistory(t *testing.T) {
 	testenv.Extended(t)
 	depth := setting("KEYFERRY_DEPTH", 4)
@@ -69,6 +70,7 @@ func TestEveryShortHistory(t *testing.T) {
 	}
 }
 
+//make:soak-models
 func TestLongHistories(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)

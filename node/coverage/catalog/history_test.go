@@ -20,6 +20,8 @@ import (
 
 // TestHistories plays random histories. After each step, whatever the verdict promises must be in the files, and retention must have
 // kept the last backup of each key. At the end, when all works again, the backups must be good.
+//
+//make:soak-models
 func TestHistories(t *testing.T) {
 	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "40"))
 	if err != nil {

@@ -29,6 +29,8 @@ import (
 // TestHierarchies imports random hierarchies and renews each level. Whatever verified before must verify afterwards, and a renewed
 // certificate may differ from the old one only as the manual says. "make soak" makes it longer. Each subtest is named by its seed:
 // KEYFERRY_SEED=n with -run TestHierarchies/n repeats it, with other keys.
+//
+//make:soak
 func TestHierarchies(t *testing.T) {
 	t.Parallel()
 	const usual = 12

@@ -272,6 +272,8 @@ func TestPulledOut(t *testing.T) {
 }
 
 // TestPulledOutAtEachCommand takes about a second for each of the 30 commands that OpenSC sends.
+//
+//make:soak
 func TestPulledOutAtEachCommand(t *testing.T) {
 	if os.Getenv("KEYFERRY_SOAK") == "" {
 		t.Skip("takes half a minute: run make soak-faults")

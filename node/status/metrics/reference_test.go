@@ -29,6 +29,7 @@ func describe(t *testing.T, d *prometheus.Desc) (name, help string, labels []str
 	return m[1], help, regexp.MustCompile(`\w+`).FindAllString(m[3], -1)
 }
 
+//make:docs
 func TestMetricReference(t *testing.T) {
 	var rows []string
 	for _, d := range declared {

@@ -13,6 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "write the reference of alerts")
 
+//make:docs
 func TestAlertReference(t *testing.T) {
 	command := regexp.MustCompile(`"(keyferry[^"]*)"`)
 	var b strings.Builder
