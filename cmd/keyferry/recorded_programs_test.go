@@ -58,7 +58,7 @@ func (s *scenario) clientSteps(n *scenarioNode) {
 	n.ok("new code", "POST /signing-clients/server/code", "")
 	n.fails("not PKCS#11", "POST /signing-clients/mail/code", "")
 	n.ok("not enrolled", "GET /signing-clients/server", "")
-	n.command("signing show server")
+	n.command("clients show server")
 }
 
 func (s *scenario) custodianCardSteps(n *scenarioNode) {

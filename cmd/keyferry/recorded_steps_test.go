@@ -53,25 +53,17 @@ func (s *scenario) run() {
 	s.restoreSteps(backup, code)
 	s.ownerSteps()
 
-	if s.has("c22d4f5") {
-		n := s.newNode("node1", plainNode)
-		defer n.stop()
-		n.ok("for programs and cards", "POST /cluster/init", `{"name":"programs"}`)
-		n.ok("for programs and cards", "POST /slots", `{"label":"payments","mode":"generated"}`)
-		s.tokenSteps(n)
-		s.clientSteps(n)
-		s.custodianCardSteps(n)
-	}
+	n := s.newNode("node1", plainNode)
+	defer n.stop()
+	n.ok("for programs and cards", "POST /cluster/init", `{"name":"programs"}`)
+	n.ok("for programs and cards", "POST /slots", `{"label":"payments","mode":"generated"}`)
+	s.tokenSteps(n)
+	s.clientSteps(n)
+	s.custodianCardSteps(n)
 
-	if s.has("0fd0f92") {
-		s.teamSteps()
-	}
-	if s.has("6278cd6") {
-		s.disasterSteps()
-	}
-	if s.has("cc8d90b7") {
-		s.exchangeSteps()
-	}
+	s.teamSteps()
+	s.disasterSteps()
+	s.exchangeSteps()
 }
 
 func base64Of[T string | []byte](v T) string { return base64.StdEncoding.EncodeToString([]byte(v)) }
@@ -124,11 +116,9 @@ func (s *scenario) foundCluster() (node1, node2 *scenarioNode) {
 		if err := os.WriteFile(filepath.Join(c.RestartDir, "restart-ca"), []byte("#!/bin/sh\n"), 0o700); err != nil {
 			s.t.Fatal(err)
 		}
-		if s.has("b2e9777") {
-			hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-			s.t.Cleanup(hook.Close)
-			c.Notify = []config.Notify{{Name: "operations", URL: hook.URL, TLS: "none"}}
-		}
+		hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		s.t.Cleanup(hook.Close)
+		c.Notify = []config.Notify{{Name: "operations", URL: hook.URL, TLS: "none"}}
 	})
 
 	node2 = s.newNode("node2", plainNode)
@@ -172,12 +162,10 @@ func (s *scenario) settingsSteps(node1, node2 *scenarioNode) {
 	node1.ok("release", "POST /cluster/settings/lease/release", `{"lease":%q}`, last)
 	node1.ok("read settings", "GET /cluster/settings", "")
 
-	if s.has("b2e9777") {
-		node1.ok("reload", "POST /reload", "")
-		node1.ok("read the log", "GET /log", "")
-		node1.ok("send a test", "POST /notifications/test", `{"recipient":"operations"}`)
-		node1.ok("list recipients", "GET /notifications", "")
-	}
+	node1.ok("reload", "POST /reload", "")
+	node1.ok("read the log", "GET /log", "")
+	node1.ok("send a test", "POST /notifications/test", `{"recipient":"operations"}`)
+	node1.ok("list recipients", "GET /notifications", "")
 }
 
 func (s *scenario) moduleSteps(n *scenarioNode) {
@@ -234,15 +222,11 @@ func (s *scenario) slotSteps(node1, node2 *scenarioNode) {
 	node1.ok("to kept", "POST /slots/archive/mode", `{"mode":"kept","old":%q}`, code)
 	node2.ok("remove from node2", "POST /slots/archive/remove", `{"confirm":true}`)
 	node1.until("/slots", "slots.0.seats.node2", "")
-	if s.has("b2e9777") {
-		node1.ok("keys without a backup", "GET /slots/archive/unsaved", "")
-	}
+	node1.ok("keys without a backup", "GET /slots/archive/unsaved", "")
 
 	node1.ok("remove the last token", "POST /slots/archive/remove", `{"confirm":true}`)
-	if s.has("b2e9777") {
-		node1.ok("removed slot", "GET /new-slot?label=archive&module=softhsm&serial="+serial, "")
-		node1.ok("forget", "POST /slots/archive/forget", `{"confirm":true}`)
-	}
+	node1.ok("removed slot", "GET /new-slot?label=archive&module=softhsm&serial="+serial, "")
+	node1.ok("forget", "POST /slots/archive/forget", `{"confirm":true}`)
 
 	node1.ok("slot for custodians", "POST /slots", `{"label":"root","mode":"manual","code":%q}`, code)
 	node1.ok("three slots", "GET /slots", "")
@@ -310,16 +294,12 @@ func (s *scenario) certificateSteps(n *scenarioNode) {
 	n.fails("not a certificate", "POST "+web+"/certificate/import", `{"file":%q}`, base64Of("text"))
 	first := n.ok("import", "POST "+web+"/certificate/import", `{"file":%q}`, base64Of(signed)).get("chain.0.sha256")
 	const order = `{"use":"tls","common_name":"www.example.com","alternative_names":["www.example.com"],"days":30,"issuer_slot":"payments","issuer_key":"root-ca","replaces":%q}`
-	if s.has("b2e9777") {
-		n.ok("preview", "POST "+root+"/certificate/sign/preview", `{"request":%q,"use":"tls","alternative_names":["www.example.com"],"days":90}`, base64Of(request))
-		n.ok("preview", "POST "+web+"/certificate/preview", order, first)
-	}
+	n.ok("preview", "POST "+root+"/certificate/sign/preview", `{"request":%q,"use":"tls","alternative_names":["www.example.com"],"days":90}`, base64Of(request))
+	n.ok("preview", "POST "+web+"/certificate/preview", order, first)
 
 	second := n.ok("replace", "POST "+web+"/certificate", order, first).get("chain.0.sha256")
-	if s.has("b2e9777") {
-		n.ok("put back", "POST "+web+"/certificate/put-back", `{"sha256":%q,"confirm":true,"replaces":%q}`, first, second)
-		n.ok("certificates without keys", "GET /coverage/certificates?slot=payments", "")
-	}
+	n.ok("put back", "POST "+web+"/certificate/put-back", `{"sha256":%q,"confirm":true,"replaces":%q}`, first, second)
+	n.ok("certificates without keys", "GET /coverage/certificates?slot=payments", "")
 	n.ok("details", "GET "+root, "")
 	n.fails("unknown key", "GET /slots/payments/key/missing", "")
 }
@@ -544,7 +524,7 @@ func (s *scenario) custodySteps(n *scenarioNode) {
 	n.until("/slots/root/custody", "due", `\[\]`)
 	n.ok("shared", "GET /slots/root/custody", "")
 	n.ok("two custodians", "GET /custodians", "")
-	n.command("slots custody root")
+	n.command("slots custodians root")
 	n.fails("codes and passphrase", "POST /activate", `{"account":"anna","codes":[{"slot":"root"}]}`)
 	request := n.ok("back to manual", "POST /slots/root/custody/leave", `{"mode":"manual","new":%q}`, base64Of(caCode)).get("request")
 	n.until("/custodians/needs", "0.slot", "root")
@@ -587,9 +567,8 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	// The first backup starts automatically, and the name of a file has only seconds.
 	first := noError(time.Parse(time.RFC3339, n.until("/backups", "nodes.0.good", ".+").get("nodes.0.good")))
 	time.Sleep(time.Until(first.Add(time.Second)))
-	if s.has("b2e9777") { // node2 has no destination, and keeps its backups itself
-		n.until("/backups", "nodes.1.good", ".+")
-	}
+	// node2 has no destination, and keeps its backups itself.
+	n.until("/backups", "nodes.1.good", ".+")
 
 	n.ok("back up", "POST /backups", "")
 	stored := n.ok("stored backups", "GET /backups/files", "")
@@ -609,13 +588,11 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	n.form("stored backup", "POST /backups/keys", "code", code, "stored", stored.get("0.target")+"/"+stored.get("0.file"))
 
 	id := n.form("uploaded backup", "POST /backups/keys", "code", code, "slot", "payments", "file", file).get("id")
-	if s.has("b2e9777") {
-		n.ok("opened backup", "GET /backups/keys/"+id, "")
-		n.ok("one slot", "GET /backups/coverage?slot=payments", "")
-		n.ok("test a destination", "POST /backups/test", `{"target":"nas"}`)
-		n.ok("who can use it", "GET /slots/payments/access", "")
-		n.ok("who can use it", "GET /slots/payments/key/root-ca/access", "")
-	}
+	n.ok("opened backup", "GET /backups/keys/"+id, "")
+	n.ok("one slot", "GET /backups/coverage?slot=payments", "")
+	n.ok("test a destination", "POST /backups/test", `{"target":"nas"}`)
+	n.ok("who can use it", "GET /slots/payments/access", "")
+	n.ok("who can use it", "GET /slots/payments/key/root-ca/access", "")
 
 	jobs := n.ok("restore a key", "POST /backups/keys/"+id, `{"keys":["mail"],"id":%q,"deleted":true,"destroyed":false,"other_cluster":false}`, id)
 	n.finish("restore", jobs.get("0.id"))
@@ -660,11 +637,11 @@ func (s *scenario) auditSteps(n *scenarioNode) {
 // commandSteps runs the reading commands that need no object of their own.
 func (s *scenario) commandSteps(n *scenarioNode) {
 	for _, line := range []string{
-		"status", "hsm", "hsm list", "hsm modules", "cluster compare", "cluster losses node2", "cluster recover", "cluster settings", "ident list",
-		"slots", "slots level vault", "slots policy payments", "slots policy payments --sync automatic --dry-run", "slots uses vault",
-		"custody", "custodians", "forecast", "coverage", "keys show payments root-ca", "keys certificate payments root-ca", "keys destroyed",
-		"wait --slot payments --label root-ca", "escrow", "signing", "sync list --state imported", "sync waiting", "people", "people sessions anna",
-		"jobs", "audit --act key.destroy", "audit status", "backup", "backup cards", "backup list",
+		"status", "hsm", "hsm list", "hsm modules", "cluster compare", "nodes show node2 --losses", "cluster recover", "cluster settings", "identity list",
+		"slots", "slots level vault", "slots sync payments", "slots sync payments --sync automatic --dry-run", "slots purposes vault",
+		"slots codes", "custodians", "forecast", "keys list", "keys show payments root-ca", "keys certificate payments root-ca", "keys list --show destroyed",
+		"wait --slot payments --label root-ca", "escrow", "clients", "sync list --state imported", "sync waiting", "people", "people sessions anna",
+		"jobs", "audit --action key.destroy", "audit status", "backup", "backup cards", "backup list",
 	} {
 		n.command(line)
 	}
@@ -748,11 +725,9 @@ func (s *scenario) restoreSteps(backup, code string) {
 	n.ok("preview", "POST /restore/preview", `{"code":%q}`, code)
 	n.ok("restore", "POST /restore", `{"code":%q,"people":[{"name":"anna","password":%q},{"name":"berta","password":%q}]}`,
 		code, demoPerson{name: "anna"}.own(), demoPerson{name: "berta"}.own())
-	if s.has("b2e9777") {
-		n.ok("resume", "POST /signing-clients/release/resume", "")
-		n.ok("after a restore", "GET /backups/checklist", "")
-		n.ok("dismiss", "POST /backups/checklist/dismiss", `{"item":"nodes","keys":[],"reason":"One node is enough"}`)
-	}
+	n.ok("resume", "POST /signing-clients/release/resume", "")
+	n.ok("after a restore", "GET /backups/checklist", "")
+	n.ok("dismiss", "POST /backups/checklist/dismiss", `{"item":"nodes","keys":[],"reason":"One node is enough"}`)
 }
 
 // ownerSteps runs a second cluster, whose owner key is outside of it, and removes its nodes in each possible way.
@@ -808,7 +783,7 @@ func (s *scenario) ownerSteps() {
 	node4.stop()
 	node1.ok("stolen", "DELETE /cluster/nodes/node4?stolen=true", "")
 	stolen := node1.ok("one node", "GET /cluster/stolen", "")
-	node1.command("cluster stolen")
+	node1.command("nodes stolen")
 	node1.ok("settle a key", "POST /cluster/stolen", `{"record":%q,"key":%q}`, stolen.get("0.record"), stolen.get("0.held.0.name"))
 
 	next := noError(identity.OwnerCertificate("Example 2", noError(ecdsa.GenerateKey(elliptic.P521(), rand.Reader)), time.Now()))

@@ -14,17 +14,14 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
 
-// answersDir has a directory for each of recordedCommits. See its README.md.
-const answersDir = "../../testdata/answers"
+// recordedCommit is the release whose answers must still hold.
+const recordedCommit = "cc8d90b7"
 
-// recordedCommits are the programs whose answers must still hold, oldest first.
-var recordedCommits = []string{"b7f3075", "b2e9777", "c22d4f5", "0fd0f92", "6278cd6", "cc8d90b7"}
+// answersDir has its recordings. See the README.md above it.
+const answersDir = "../../testdata/answers/" + recordedCommit
 
 // corrections are the recorded facts that no longer hold, on purpose.
-var corrections = []struct{ step, fact, reason string }{
-	{"GET /backups/checklist: after a restore", "$.open = 5", "the checklist has new items for what the lost machines had"},
-	{"POST /backups/checklist/dismiss: dismiss", "$.open = 4", "likewise"},
-}
+var corrections = []struct{ step, fact, reason string }{}
 
 // onlyErrors are the routes that no step calls successfully, with the reason.
 var onlyErrors = map[string]string{
@@ -41,16 +38,11 @@ var onlyErrors = map[string]string{
 	"POST /backups/slot-code":                               "it needs a node whose data has returned to a snapshot",
 }
 
-// TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of earlier programs.
+// TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of the last release.
 func TestRecordedAnswers(t *testing.T) {
 	t.Parallel()
-	s := newScenario(t, recordedCommits)
-	s.want = recording{}
-	for _, commit := range recordedCommits {
-		for step, facts := range readRecording(t, filepath.Join(answersDir, commit, "answers.txt")) {
-			s.want[step] = append(s.want[step], facts...)
-		}
-	}
+	s := newScenario(t)
+	s.want = readRecording(t, filepath.Join(answersDir, "answers.txt"))
 
 	for _, c := range corrections {
 		if !slices.Contains(s.want[c.step], c.fact) {
@@ -93,7 +85,7 @@ func TestRecordedAnswers(t *testing.T) {
 }
 
 // TestRecordAnswers is "make record-answers". It runs the scenario at several speeds against the program of
-// a commit, and saves the facts that held each time and that no earlier recording has.
+// a commit, and saves the facts that held each time.
 func TestRecordAnswers(t *testing.T) {
 	commit := os.Getenv("KEYFERRY_RECORD")
 	program := os.Getenv("KEYFERRY_OLD")
@@ -101,9 +93,8 @@ func TestRecordAnswers(t *testing.T) {
 		t.Skip("only for make record-answers")
 	}
 
-	position := slices.Index(recordedCommits, commit)
-	if position < 0 {
-		t.Fatalf("%s is not in recordedCommits", commit)
+	if commit != recordedCommit {
+		t.Fatalf("%s is not recordedCommit", commit)
 	}
 
 	var mu sync.Mutex
@@ -112,7 +103,7 @@ func TestRecordAnswers(t *testing.T) {
 		for _, pause := range []time.Duration{100, 10, 0} {
 			t.Run(fmt.Sprint(pause*time.Millisecond), func(t *testing.T) {
 				t.Parallel()
-				s := newScenario(t, recordedCommits[:position+1])
+				s := newScenario(t)
 				s.program = program
 				s.pause = pause * time.Millisecond
 				s.run()
@@ -135,23 +126,13 @@ func TestRecordAnswers(t *testing.T) {
 		return
 	}
 
-	for _, earlier := range recordedCommits[:position] {
-		for step, facts := range readRecording(t, filepath.Join(answersDir, earlier, "answers.txt")) {
-			known := func(fact string) bool { return slices.Contains(facts, fact) || implied(fact, facts) }
-			if common[step] = slices.DeleteFunc(common[step], known); len(common[step]) == 0 {
-				delete(common, step)
-			}
-		}
-	}
-
-	common.write(t, filepath.Join(answersDir, commit, "answers.txt"))
+	common.write(t, filepath.Join(answersDir, "answers.txt"))
 }
 
 // A scenario is one run of the steps in recorded_steps_test.go.
 type scenario struct {
 	t       *testing.T
-	commits []string      // whose routes the program has
-	routes  []string      // of these commits, such as "GET /slots/:label/sync"
+	routes  []string      // of the recorded commit, such as "GET /slots/:label/sync"
 	program string        // path of an earlier program; empty for the current one
 	pause   time.Duration // before each step that should succeed
 
@@ -162,26 +143,9 @@ type scenario struct {
 	patience  time.Duration   // how long a read is repeated
 }
 
-func newScenario(t *testing.T, commits []string) *scenario {
-	s := &scenario{t: t, commits: commits, got: recording{}, probed: map[string]bool{}, patience: time.Minute}
-	for _, commit := range commits {
-		s.routes = append(s.routes, slices.Sorted(maps.Keys(readRecording(t, filepath.Join(answersDir, commit, "routes.txt"))))...)
-	}
-	return s
-}
-
-// has reports whether the program has the routes that a commit added.
-func (s *scenario) has(commit string) bool { return slices.Contains(s.commits, commit) }
-
-// corrected has the recorded facts that were wrong results, by step.
-var corrected = map[string][]string{
-	// The scenario's CA is new, so it cannot have signed CRLs elsewhere.
-	"GET /slots/:label/key/:fingerprint/crl/preview: first list": {"$.warnings[] string"},
-	"POST /slots/:label/key/:fingerprint/crl/sign: first list":   {"$.warnings[] string"},
-	"POST /slots/:label/key/:fingerprint/crl/sign: for previews": {"$.warnings[] string"},
-
-	// Keyferry has signed this CRL itself.
-	"POST /slots/:label/key/:fingerprint/crl/import: own list": {"$.crl.current.imported = true"},
+func newScenario(t *testing.T) *scenario {
+	routes := slices.Sorted(maps.Keys(readRecording(t, filepath.Join(answersDir, "routes.txt"))))
+	return &scenario{t: t, routes: routes, got: recording{}, probed: map[string]bool{}, patience: time.Minute}
 }
 
 // check compares the facts of a step with the recording. Nodes learn of changes a moment later, so a read
@@ -193,7 +157,6 @@ func (s *scenario) check(step string, read bool, observe func() (facts []string,
 	}
 
 	want, recorded := s.want[step]
-	want = without(want, corrected[step])
 	var answer []byte
 	holds := await.Within(s.patience, func() bool {
 		s.got[step], answer = observe()
