@@ -127,7 +127,7 @@ func newCardCluster(t *testing.T) *cardCluster {
 	for _, name := range []string{"node2", "node3"} {
 		n := c.machine(name, nil)
 		var invitation node.Invitation
-		c.read(first, &invitation, "cluster", "invite", name)
+		c.read(first, &invitation, "nodes", "invite", name)
 		n.must(invitation.Text()+"\n", "join")
 		c.nodes = append(c.nodes, n)
 	}
@@ -230,7 +230,7 @@ func (c *cardCluster) passphraseSlots(slots ...string) {
 		first.must("", "keys", "create", slot, "--label", "root")
 		first.must("", "wait", "--slot", slot, "--label", "root", "--nodes", "3")
 		c.keys[slot] = c.signer(first, slot)
-		first.must("", "slots", "custody", slot, "--threshold", "2", "--holders", "anna,bert,cleo")
+		first.must("", "slots", "custodians", slot, "--threshold", "2", "--holders", "anna,bert,cleo")
 		c.needs(first, slot, "node1 switch", "node2 switch", "node3 switch")
 	}
 
@@ -242,7 +242,7 @@ func (c *cardCluster) passphraseSlots(slots ...string) {
 
 func (c *cardCluster) requireCards(slot string) {
 	c.t.Helper()
-	c.nodes[0].must("", "slots", "custody", slot, "--threshold", "2", "--holders", "anna,bert,cleo", "--cards")
+	c.nodes[0].must("", "slots", "custodians", slot, "--threshold", "2", "--holders", "anna,bert,cleo", "--cards")
 }
 
 // passphrases has custodians enter their passphrases on a node.

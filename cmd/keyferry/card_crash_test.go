@@ -160,7 +160,7 @@ func (c *cardCluster) onlyCards(th *thief, at *cardNode, want ...string) {
 func (c *cardCluster) mapClaims(at *cardNode, slot string) (nodes []string) {
 	c.t.Helper()
 	var held []custody.HeldCode
-	c.read(at, &held, "custody")
+	c.read(at, &held, "slots", "codes")
 	for _, code := range held {
 		if code.Slot == slot && code.Cards {
 			nodes = append(nodes, code.Node)

@@ -34,7 +34,7 @@ func TestBackupDownloadCutOff(t *testing.T) {
 			if err := os.WriteFile(file, []byte("older"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := commandLine(socket, "", "backup", "now", "--file", file); err == nil || !strings.Contains(err.Error(), tt.want) {
+			if _, err := commandLine(socket, "", "backup", "create", "--file", file); err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got error %v, want %q", err, tt.want)
 			}
 			if b, err := os.ReadFile(file); err != nil || string(b) != "older" {

@@ -73,7 +73,7 @@ func changing(n *loneNode) []cutOff {
 	n.must("", "slots", "create", "1") // the label is free again
 	n.must(firstCode+"\n", "slots", "create", "4", "--mode", fsm.Manual)
 	rotate := func(slot, step string, refused int) cutOff {
-		return cutOff{slot: slot, step: "code: " + step, args: []string{"slots", "rotate", slot}, mode: fsm.Generated, refused: refused}
+		return cutOff{slot: slot, step: "code: " + step, args: []string{"slots", "rotate-code", slot}, mode: fsm.Generated, refused: refused}
 	}
 	change := func(slot, step string, refused int, codes ...string) cutOff {
 		return cutOff{slot: slot, step: "code: " + step, in: firstCode + "\n" + secondCode + "\n", args: []string{"slots", "change-code", slot},
@@ -113,7 +113,7 @@ func contribute(slot, step string, refused int, agree ...string) cutOff {
 func publish(n *loneNode, slots ...string) {
 	n.t.Helper()
 	for _, slot := range slots {
-		n.must("", "slots", "custody", slot, "--holders", strings.Join(twoCustodians, ","))
+		n.must("", "slots", "custodians", slot, "--holders", strings.Join(twoCustodians, ","))
 	}
 }
 

@@ -36,14 +36,14 @@ func killedOnTheWay(all, t *testing.T, d *testDemo) {
 		daemons[i] = d.daemon(all, i)
 		d.activate(t, i)
 	}
-	d.must(t, 2, "", "slots", "policy", d.Slots[0].Label, "--sync", "automatic")
+	d.must(t, 2, "", "slots", "sync", d.Slots[0].Label, "--sync", "automatic")
 	defer func() {
 		if t.Failed() {
-			t.Logf("coverage:\n%s\nthe packages:\n%s\nthe jobs of node1:\n%s\nof node2:\n%s", d.must(t, 2, "", "coverage", "--gaps"), d.must(t, 2, "", "sync", "list"), d.must(t, 0, "", "jobs"), d.must(t, 1, "", "jobs"))
+			t.Logf("coverage:\n%s\nthe packages:\n%s\nthe jobs of node1:\n%s\nof node2:\n%s", d.must(t, 2, "", "keys", "list", "--gaps"), d.must(t, 2, "", "sync", "list"), d.must(t, 0, "", "jobs"), d.must(t, 1, "", "jobs"))
 		}
 	}()
 	d.settle(t, "what was missing has come", func() bool {
-		for _, k := range asJSON[[]coverage.KeyCoverage](t, d, 2, "coverage") {
+		for _, k := range asJSON[[]coverage.KeyCoverage](t, d, 2, "keys", "list") {
 			for _, p := range k.Nodes {
 				if p == coverage.Missing {
 					return false

@@ -100,7 +100,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 		n.must("", "slots", "create", slot)
 	}
 
-	n.must("", "slots", "uses", "vault", "--allow", "escrow")
+	n.must("", "slots", "purposes", "vault", "--allow", "escrow")
 	n.must("", "escrow", "create", "vault", "--label", "escrow-2026")
 	n.must("", "keys", "create", "pki", "--label", "root-2026", "--no-certificate", "--escrow")
 	state := func() (v escrow.View) {
@@ -142,7 +142,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 		t.Helper()
 		// A daemon that has just started answers before its slots are open.
 		n.wait("the slots are open", func() bool { return n.slot("pki").State == fsm.Active && n.slot("vault").State == fsm.Active })
-		if _, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
+		if _, err := n.keyferry("", "keys", "restore", "pki", "root-2026", "--escrow"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
 			t.Fatalf("without an approval: %v", err)
 		}
 
@@ -169,7 +169,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 		if err := setSteps(n.conf, step); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil {
+		if out, err := n.keyferry("", "keys", "restore", "pki", "root-2026", "--escrow"); err == nil {
 			t.Errorf("%s: the recovery has ended:\n%s", step, out)
 		}
 

@@ -107,7 +107,7 @@ func foreignKey(t *testing.T, d *testDemo) {
 	d.waitCoverage(t, 0, "foreign", coverage.Present, "node1")
 	d.waitCoverage(t, 0, "foreign", coverage.Missing, "node2", "node3")
 	file := filepath.Join(t.TempDir(), "foreign.keyferry")
-	d.must(t, 0, "", "sync", "build", "--slot", d.Slots[0].Label, "--to", "node2,node3", "--key", "foreign", "-o", file)
+	d.must(t, 0, "", "sync", "create", "--slot", d.Slots[0].Label, "--to", "node2,node3", "--key", "foreign", "--file", file)
 	if out := d.must(t, 1, "", "sync", "inspect", file); !strings.Contains(out, "valid: identity key of node node1") {
 		t.Errorf("inspect: %s", out)
 	}
@@ -141,7 +141,7 @@ func foreignKey(t *testing.T, d *testDemo) {
 func verifiedOffline(t *testing.T, d *testDemo, packageFile, receipt, half string) {
 	t.Helper()
 	store := filepath.Join(t.TempDir(), "certs")
-	d.must(t, 0, "", "ident", "fetch-certs", "all", "--store", store, "--yes")
+	d.must(t, 0, "", "identity", "fetch-certs", "all", "--store", store, "--yes")
 	ids, err := api.GetIdentities.Call(t.Context(), api.NewSocketClient(d.Nodes[0].Socket), api.None{})
 	if err != nil || len(ids.Nodes) != 3 {
 		t.Fatalf("%v: %+v", err, ids)
@@ -176,13 +176,9 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 	t.Helper()
 	dir := t.TempDir()
 	receipt, half := filepath.Join(dir, "node2.jws"), filepath.Join(dir, "half.jws")
-	d.must(t, 1, "", "sync", "receipt", "export", id, "-o", receipt)
-	if out := d.must(t, 0, "", "sync", "receipt", "import", receipt); !strings.Contains(out, "foreign") || !strings.Contains(out, "node2") {
+	d.must(t, 1, "", "sync", "export", "--receipt", id, "--file", receipt)
+	if out := d.must(t, 0, "", "sync", "import", receipt); !strings.Contains(out, "foreign") || !strings.Contains(out, "node2") {
 		t.Errorf("brought: %s", out)
-	}
-	d.must(t, 1, "", "sync", "export", id, "--receipt", "--file", receipt+".2")
-	if out := d.must(t, 0, "", "sync", "import", receipt+".2"); !strings.Contains(out, "foreign") || !strings.Contains(out, "node2") {
-		t.Errorf("imported as any file: %s", out)
 	}
 
 	b, err := os.ReadFile(receipt)
@@ -196,12 +192,11 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 		says string
 		args []string
 	}{
-		{"the receipt is refused", []string{"sync", "receipt", "import", half}},
-		{"the file is a package", []string{"sync", "receipt", "import", packageFile}},
+		{"the receipt is refused", []string{"sync", "import", half}},
 		{"keyferry sync create SLOT", []string{"sync", "export", "demo-ca", "--file", filepath.Join(dir, "x")}},
-		{"does not have this package", []string{"sync", "export", "nothing", "-o", filepath.Join(dir, "x")}},
-		{"no such file", []string{"sync", "receipt", "import", filepath.Join(dir, "absent")}},
-		{"no receipt of node node9", []string{"sync", "receipt", "export", id, "--node", "node9", "-o", filepath.Join(dir, "x")}},
+		{"does not have this package", []string{"sync", "export", "nothing", "--file", filepath.Join(dir, "x")}},
+		{"no such file", []string{"sync", "import", filepath.Join(dir, "absent")}},
+		{"no receipt of node node9", []string{"sync", "export", "--receipt", id, "--node", "node9", "--file", filepath.Join(dir, "x")}},
 	} {
 		if out, err := d.process(0, "", c.args...); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%v: %v\n%s", c.args, err, out)
@@ -211,7 +206,7 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 		t.Error("a receipt that there is not left a file behind")
 	}
 	again := filepath.Join(dir, "again.keyferry")
-	d.must(t, 0, "", "sync", "export", id, "-o", again)
+	d.must(t, 0, "", "sync", "export", id, "--file", again)
 	if one, err := os.ReadFile(packageFile); err != nil {
 		t.Error(err)
 	} else if two, err := os.ReadFile(again); err != nil || !bytes.Equal(one, two) {

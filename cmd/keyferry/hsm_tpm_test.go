@@ -83,7 +83,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	tool("--keypairgen", "--key-type", "EC:secp256r1", "--id", "01", "--label", "later")
 	n.wait("the key is present", func() bool {
 		var list []coverage.KeyCoverage
-		if err := json.Unmarshal([]byte(n.must("", "coverage", "-o", "json")), &list); err != nil {
+		if err := json.Unmarshal([]byte(n.must("", "keys", "list", "-o", "json")), &list); err != nil {
 			t.Fatal(err)
 		}
 		return slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool {

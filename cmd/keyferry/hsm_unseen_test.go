@@ -118,7 +118,7 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 		from.covered(keys.count())
 		keys.createOn(from.deviceNode)
 		from.until("it has seen its new keys", func() bool {
-			return strings.Count(from.must("", "coverage", "--slot", "ca"), "key 00") == keys.count()
+			return strings.Count(from.must("", "keys", "list", "--slot", "ca"), "key 00") == keys.count()
 		})
 
 		for _, to := range users {

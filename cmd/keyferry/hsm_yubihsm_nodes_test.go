@@ -112,7 +112,7 @@ func (n *deviceNode) covered(keys int) {
 	n.t.Helper()
 	n.until(fmt.Sprint("all nodes have ", keys, " keys"), func() bool {
 		var list []coverage.KeyCoverage
-		n.decode(&list, "coverage", "--slot", "ca")
+		n.decode(&list, "keys", "list", "--slot", "ca")
 		for _, p := range n.problems() {
 			if harmAlerts.MatchString(p.Kind) {
 				n.t.Fatalf("a false alert on %s: %+v", n.name, p)

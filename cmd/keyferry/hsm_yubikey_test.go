@@ -35,7 +35,7 @@ func TestCommandsForPIVSlots(t *testing.T) {
 	n.must("", "init", "--name", "pki")
 	n.must(pivcard.DefaultPIN+"\n", "slots", "create", "yubikey", "--module", "yubikey", "--mode", "kept", "--serial", info.Tokens[0].Serial)
 	const key = pivcard.ManagementKey + "\r\n"
-	create := []string{"keys", "create", "yubikey", "--piv-slot", "9A", "--not-extractable"}
+	create := []string{"keys", "create", "yubikey", "--piv-slot", "9A", "--non-extractable"}
 
 	refuses := func(says string, args ...string) {
 		t.Helper()

@@ -48,7 +48,7 @@ func TestCertifyCommands(t *testing.T) {
 	}
 
 	save(request, "keys request IssuingCA issuing --name Issuing --unit PKI")
-	sign := "keys sign-request RootCA root " + request + " --use ca --days 100 --permit example.com --crl-url ldap:///CN=Root,DC=example"
+	sign := "keys sign-request RootCA root " + request + " --purpose ca --days 100 --permit example.com --crl-url ldap:///CN=Root,DC=example"
 	var plan issuing.Plan
 	if err := json.Unmarshal([]byte(run(sign+" --dry-run -o json", "permitted DNS:example.com")), &plan); err != nil {
 		t.Fatal(err)

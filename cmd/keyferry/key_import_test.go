@@ -62,7 +62,7 @@ func importedKeys(t *testing.T, d *testDemo) {
 	shell("cat >code"+keyFiles, d.Slots[0].PIN)
 	programs := []string{"openssl", "pk12util", "certtool", "keytool"}
 	imports("wrong\n", "openssl.p12", "file-openssl", "the password is wrong")
-	imports("secret\n", "pk12util.p12", "file-pk12util", `nothing was imported: the certificate in the file is for the purpose "other"`, "--use", "ca")
+	imports("secret\n", "pk12util.p12", "file-pk12util", `nothing was imported: the certificate in the file is for the purpose "other"`, "--purpose", "ca")
 	for _, name := range programs {
 		imports("secret\n", name+".p12", "file-"+name, "Its certificate was imported, too.\n  Subject: CN="+name)
 	}
@@ -70,7 +70,7 @@ func importedKeys(t *testing.T, d *testDemo) {
 	imports("secret\n", "openssl.p12", "file-openssl", "refused: this key is already in slot")
 	imports("", "mixed", "file-lonely", "do not belong to this key, and were not imported:\n  CN=later", "--no-certificate")
 	imports("", "two", "file-later", "--key 1   (EC P-256, CN=later)")
-	imports("", "later.key", "file-later", "The file contains no certificate for this key.", "--use", "ca")
+	imports("", "later.key", "file-later", "The file contains no certificate for this key.", "--purpose", "ca")
 	imports("", "two", "file-later", "the key was imported, but not its certificate: nothing was changed, because this needs confirmation", "--key", "1")
 	imports("", "two", "file-later", "Its certificate was imported, too.", "--key", "1", "--confirm")
 

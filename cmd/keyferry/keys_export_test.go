@@ -175,7 +175,7 @@ func TestExportToOpenSSL(t *testing.T) {
 		}
 	})
 
-	n.must("", "keys", "close-export", "payments")
+	n.must("", "keys", "exports", "--close", "payments")
 	n.refuses("a security officer can open one", "", export("ec", "sha1")...)
 	n.prints(`Exported to "successor" (SHA-256 `+fingerprint+")", "keys", "show", "payments", "rsa")
 	n.must("", "keys", "destroy", "payments", "ec", "--confirm", "ec", "--yes")

@@ -132,7 +132,7 @@ func somePackage(t testing.TB, d *testDemo) []byte {
 	kept := filepath.Join(d.dir, d.Nodes[0].Name, "data", "packages", "*.keyferry")
 	files, _ := filepath.Glob(kept)
 	if len(files) == 0 {
-		d.must(t, 0, "", "sync", "build", "--slot", d.Slots[0].Label, "-o", filepath.Join(t.TempDir(), "x"))
+		d.must(t, 0, "", "sync", "create", "--slot", d.Slots[0].Label, "--file", filepath.Join(t.TempDir(), "x"))
 		files, _ = filepath.Glob(kept)
 	}
 	if len(files) == 0 {

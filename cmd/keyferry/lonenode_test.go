@@ -265,14 +265,14 @@ func (n *loneNode) come() (err error) {
 // are shared, 3 and 4 manual, 5 and 6 generated.
 func everyCodeCommand(n *loneNode) {
 	n.t.Helper()
-	n.must("", "slots", "rotation", "5", "--days", "30")
-	n.must("", "slots", "try", "--all")
+	n.must("", "slots", "rotate-code", "5", "--days", "30")
+	n.must("", "slots", "check-code", "--all")
 	var rotated []slots.View
-	if err := json.Unmarshal([]byte(n.must("", "slots", "rotate", "--all", "-o", "json")), &rotated); err != nil || len(rotated) != 2 {
+	if err := json.Unmarshal([]byte(n.must("", "slots", "rotate-code", "--all", "-o", "json")), &rotated); err != nil || len(rotated) != 2 {
 		n.t.Errorf("rotated: %+v, %v", rotated, err)
 	}
 	var custody []custody.HeldCode
-	if err := json.Unmarshal([]byte(n.must("", "custody", "-o", "json")), &custody); err != nil || len(custody) != 6 {
+	if err := json.Unmarshal([]byte(n.must("", "slots", "codes", "-o", "json")), &custody); err != nil || len(custody) != 6 {
 		n.t.Errorf("custody: %+v, %v", custody, err)
 	}
 	var forecasts []coverage.Forecast
@@ -280,15 +280,15 @@ func everyCodeCommand(n *loneNode) {
 		!strings.Contains(forecasts[0].Sentence, "stays sealed") || len(forecasts[0].Slots) != 6 {
 		n.t.Errorf("forecast: %+v, %v", forecasts, err)
 	}
-	n.must("", "custody")
+	n.must("", "slots", "codes")
 	n.must("", "forecast")
 	for _, c := range []struct {
 		says string
 		in   string
 		args []string
 	}{
-		{"--all", "", []string{"slots", "rotate"}}, {"--all", "", []string{"slots", "try", "5", "--all"}}, {"people have the authentication code", "", []string{"slots", "rotate", "3"}},
-		{"no slot", "", []string{"slots", "try", "absent"}}, {"between 0 and 3650", "", []string{"slots", "rotation", "5", "--days", "-1"}}, {"days", "", []string{"slots", "rotation", "5"}},
+		{"--all", "", []string{"slots", "rotate-code"}}, {"--all", "", []string{"slots", "check-code", "5", "--all"}}, {"people have the authentication code", "", []string{"slots", "rotate-code", "3"}},
+		{"no slot", "", []string{"slots", "check-code", "absent"}}, {"between 0 and 3650", "", []string{"slots", "rotate-code", "5", "--days", "-1"}}, {"days", "", []string{"slots", "rotate-code", "5", "--days"}},
 		{"no node", "", []string{"forecast", "--node", "node9"}}, {"not sealed", "", []string{"unseal"}}, {"at least 12", "short\n", []string{"protect", "passphrase"}},
 		{"not \"prayer\"", "", []string{"protect", "prayer"}}, {"has no TPM", "", []string{"protect", "tpm"}}, {"standard input", "", []string{"protect", "passphrase"}},
 	} {

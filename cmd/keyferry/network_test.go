@@ -104,7 +104,7 @@ func (n *network) start(t *testing.T, i int) {
 	if i == 0 {
 		n.must(t, 0, "", "init")
 	} else {
-		inv := asJSON[node.Invitation](t, n.testDemo, 0, "cluster", "invite", name)
+		inv := asJSON[node.Invitation](t, n.testDemo, 0, "nodes", "invite", name)
 		n.must(t, i, inv.Code+"\n", "join", "--address", inv.Address, "--fingerprint", inv.Fingerprint)
 	}
 	n.must(t, i, hsmtest.Code+"\n", "slots", "create", "shared", "--mode", "manual")
@@ -157,7 +157,7 @@ func (n *network) cut(t *testing.T, a, b int, is bool) {
 func TestNetwork(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t)
-	n.must(t, 0, "", "slots", "policy", "shared", "--sync", "automatic")
+	n.must(t, 0, "", "slots", "sync", "shared", "--sync", "automatic")
 	n.foreign[0].Make([]byte("first"), "first", 1)
 	n.waitCoverage(t, 2, "first", coverage.Present, "node1", "node2", "node3")
 

@@ -150,7 +150,7 @@ func (p playbook) createTwice() {
 	var all sync.WaitGroup
 	for _, n := range p.nodes {
 		all.Go(func() {
-			if _, err := n.keyferry("", "cluster", "set", "session_idle", "20m"); err != nil {
+			if _, err := n.keyferry("", "cluster", "settings", "session_idle", "20m"); err != nil {
 				p.t.Errorf("settings on all nodes at once: %v", err)
 			}
 		})

@@ -38,14 +38,14 @@ func powerCut(all, t *testing.T, d *testDemo) {
 		d.must(t, i, "", "slots", "create", "vault")
 	}
 	d.settle(t, "node1 knows of all three tokens", func() bool { return d.states(t)["vault"] == "active active active" })
-	d.must(t, 0, "", "slots", "custody", "vault", "--threshold", "2", "--holders", "anna,bert,cleo")
+	d.must(t, 0, "", "slots", "custodians", "vault", "--threshold", "2", "--holders", "anna,bert,cleo")
 	d.settle(t, "every node knows the custodians", func() bool {
 		return strings.Count(d.must(t, 0, "", "custodians", "needs"), "0 of 2") == demoNodes
 	})
 	d.must(t, 1, "passphrase of anna\nanother passphrase\n", "custodians", "change", "anna")
 	d.settle(t, "node1 knows of the other passphrase too", func() bool {
 		var puts []fsm.Entry
-		err := json.Unmarshal([]byte(d.must(t, 0, "", "audit", "-o", "json", "--act", "custodian.put")), &puts)
+		err := json.Unmarshal([]byte(d.must(t, 0, "", "audit", "-o", "json", "--action", "custodian.put")), &puts)
 		return err == nil && len(puts) == len(people)+1
 	})
 	if out := d.must(t, 0, "another passphrase\n", "slots", "contribute", "--as", "anna"); strings.Count(out, "waits") != demoNodes {

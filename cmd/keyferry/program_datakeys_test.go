@@ -22,7 +22,7 @@ func TestServersDataKeys(t *testing.T) {
 		d.waitCoverage(t, 0, label, coverage.Present, "node1", "node2", "node3")
 	}
 	m.enrollDisk(t, "disk", `the right "derive"`)
-	d.must(t, 0, "", "signing", "change", "server", "--rights", "decrypt,derive,wrap,hmac,create")
+	d.must(t, 0, "", "clients", "change", "server", "--rights", "decrypt,derive,wrap,hmac,create")
 	await.Until(t, time.Minute, "the token offers ECDH", func() bool { return strings.Contains(m.tool(t, "--list-mechanisms"), "ECDH1-DERIVE") })
 	m.enrollDisk(t, "signs", "not an EC key with CKA_DERIVE")
 	m.enrollDisk(t, "disk", "")

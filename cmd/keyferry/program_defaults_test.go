@@ -37,10 +37,10 @@ func TestKeysWithDefaultSettings(t *testing.T) {
 		client string
 		sealed bool
 	}{
-		{"servers", "--for servers", "--use other --rights sign,certificates,create", false},
-		{"online", "--for online-ca", "--use ca --rights sign,certificates,create", false},
-		{"root", "--for root-ca", "--use ca --rights sign,certificates,create-single", false}, // a person releases each copy
-		{"known", "--for servers --mode manual", "--use other --rights sign,certificates,create", true},
+		{"servers", "--for servers", "--purpose other --rights sign,certificates,create", false},
+		{"online", "--for online-ca", "--purpose ca --rights sign,certificates,create", false},
+		{"root", "--for root-ca", "--purpose ca --rights sign,certificates,create-single", false}, // a person releases each copy
+		{"known", "--for servers --mode manual", "--purpose other --rights sign,certificates,create", true},
 	} {
 		t.Run(c.slot, func(t *testing.T) {
 			d.must(t, 0, code, append([]string{"slots", "create", c.slot, "--node", "all"}, strings.Fields(c.flags)...)...)

@@ -156,8 +156,8 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 		t.Fatalf("the ready file has the client %+v", d.Client)
 	}
 
-	added := d.must(t, 0, "", "signing", "add", "server", "--slot", demoCA,
-		"--pkcs11", "--use", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
+	added := d.must(t, 0, "", "clients", "add", "server", "--slot", demoCA,
+		"--pkcs11", "--purpose", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
 	return d, enrolledMachine(t, module, program, added)
 }
 

@@ -119,7 +119,7 @@ func (n *programNode) createWithJavaAndNSS() (labels []string) {
 
 func (n *deviceNode) keyCoverage() (list []coverage.KeyCoverage) {
 	n.t.Helper()
-	n.decode(&list, "coverage", "--slot", "ca")
+	n.decode(&list, "keys", "list", "--slot", "ca")
 	return list
 }
 

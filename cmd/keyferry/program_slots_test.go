@@ -14,7 +14,8 @@ func (d *testDemo) useSecondSlot(t *testing.T, m *machine) {
 	dir := m.file("second")
 	socket := m.Env["KEYFERRY_CLIENT_SOCKET"]
 	enroll := m.command(m.program, "enroll", "--slot-id", "5", "--dir", dir)
-	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(d.must(t, 0, "", "signing", "add", "second", "--slot", demoCA, "--pkcs11", "--use", "ca,other")))
+	added := d.must(t, 0, "", "clients", "add", "second", "--slot", demoCA, "--pkcs11", "--purpose", "ca,other")
+	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(added))
 	second := *m
 	second.PIN = regexp.MustCompile(`PIN: +(\w+)`).FindStringSubmatch(m.output(t, enroll))[1]
 	agent := startCommand(t, m.program, "agent", "--slot-id", "5", "--dir", dir, "--socket", socket)

@@ -54,7 +54,7 @@ func TestRepairOfTheOnlyNode(t *testing.T) {
 	n.start()
 	n.must("", "init")
 	n.wait("the key is back", func() bool {
-		out, _ := n.keyferry("", "coverage", "--slot", "ca")
+		out, _ := n.keyferry("", "keys", "list", "--slot", "ca")
 		return strings.Contains(out, "root")
 	})
 }
@@ -77,7 +77,7 @@ func TestRepairForTwoClusters(t *testing.T) {
 	n.start()
 	n.must("", "init")
 	n.wait("the key is back", func() bool {
-		out, _ := n.keyferry("", "coverage", "--slot", "ca")
+		out, _ := n.keyferry("", "keys", "list", "--slot", "ca")
 		return strings.Contains(out, "root")
 	})
 }

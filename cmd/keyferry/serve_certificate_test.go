@@ -90,14 +90,14 @@ func (n *companyNode) firstStart() {
 	type firstCode struct{ Fingerprint string }
 	n.contains(n.must("", "status"), "console.crt does not exist")
 	n.metrics("", metricsToken, "keyferry_console_certificate_expiry_timestamp_seconds 0\n")
-	own := printed[firstCode](n, "first-code").Fingerprint
+	own := printed[firstCode](n, "setup-code").Fingerprint
 	n.equal(n.shown(n.console, consoleHost, ""), own)
 
 	n.deploy("first")
 	n.wait("the files are used", func() bool { return n.shown(n.console, consoleHost, "") != own })
 	want := n.fingerprint("first")
 	n.equal(n.shown(n.console, consoleHost, "root.crt"), want)
-	n.equal(printed[firstCode](n, "first-code").Fingerprint, want)
+	n.equal(printed[firstCode](n, "setup-code").Fingerprint, want)
 	n.contains(n.visitor(n.console, 1).get("/"), want)
 
 	founded := printed[node.Founded](n, "init")
@@ -115,7 +115,7 @@ const alicePassword = "a long way to Tipperary"
 // ownerIsTrusted has clients that know only the owner, although the wildcard is valid for the node's host.
 func (n *companyNode) ownerIsTrusted() {
 	const owner = "data/owner.pem"
-	own := printed[node.Invitation](n, "cluster", "invite").Fingerprint
+	own := printed[node.Invitation](n, "nodes", "invite").Fingerprint
 	for _, name := range []string{"node1", "localhost", "127.0.0.1"} {
 		n.equal(n.shown(n.console, name, owner), own)
 	}

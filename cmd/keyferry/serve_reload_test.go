@@ -203,7 +203,7 @@ func TestReload(t *testing.T) {
 	})
 
 	var recorded []string
-	for _, e := range answerOf[[]fsm.Entry](n, "audit", "--act", "node.configure") {
+	for _, e := range answerOf[[]fsm.Entry](n, "audit", "--action", "node.configure") {
 		recorded = append(recorded, e.Result)
 	}
 

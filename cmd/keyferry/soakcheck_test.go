@@ -28,7 +28,7 @@ func (s *soak) check(t *testing.T) {
 	s.checkTrail(t)
 	s.checkTokens(t)
 	for i := range demoNodes {
-		s.must(t, i, "", "slots", "try", "own") // the stored code is the token's
+		s.must(t, i, "", "slots", "check-code", "own") // the stored code is the token's
 	}
 	if t.Failed() {
 		t.FailNow()
@@ -41,12 +41,12 @@ func (s *soak) settled(t *testing.T) {
 	var missing string
 	defer func() {
 		if t.Failed() {
-			t.Logf("missing: %s\nthe packages:\n%s\n%s", missing, s.must(t, 2, "", "sync", "list"), s.must(t, 2, "", "coverage", "--gaps"))
+			t.Logf("missing: %s\nthe packages:\n%s\n%s", missing, s.must(t, 2, "", "sync", "list"), s.must(t, 2, "", "keys", "list", "--gaps"))
 		}
 	}()
 	s.settle(t, "every key is on every node", func() bool {
 		there := map[string]bool{}
-		for _, k := range asJSON[[]coverage.KeyCoverage](t, s.testDemo, 2, "coverage") {
+		for _, k := range asJSON[[]coverage.KeyCoverage](t, s.testDemo, 2, "keys", "list") {
 			there[k.Key.Label] = true
 			for _, p := range k.Nodes {
 				there[k.Key.Label] = there[k.Key.Label] && p == coverage.Present
@@ -109,7 +109,7 @@ func (s *soak) checkTrail(t *testing.T) {
 func (s *soak) trail(t *testing.T) map[changed]int {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "trail.jsonl")
-	s.must(t, 1, "", "audit", "export", "-o", file)
+	s.must(t, 1, "", "audit", "export", "--file", file)
 	s.must(t, 1, "", "audit", "verify", "--owner", filepath.Join(s.dir, "node2", "data", "owner.pem"), file)
 	b, err := os.ReadFile(file)
 	if err != nil {

@@ -34,7 +34,7 @@ func TestFirstStartOfADaemon(t *testing.T) {
 		return cluster.Fingerprint(c.ConnectionState().PeerCertificates[0].Raw)
 	}
 	var code struct{ Code, Fingerprint, For string }
-	if err := json.Unmarshal([]byte(n.must("", "first-code", "-o", "json")), &code); err != nil {
+	if err := json.Unmarshal([]byte(n.must("", "setup-code", "-o", "json")), &code); err != nil {
 		t.Fatal(err)
 	}
 	first := shown()
@@ -76,14 +76,14 @@ func TestFirstStartOfADaemon(t *testing.T) {
 	}
 	n.metrics(filepath.Join(filepath.Dir(n.conf), "data", "owner.pem"), metricsToken, "keyferry_member 1", "keyferry_cluster_quorum 1", `keyferry_node_answers{node="node1"} 1`)
 	n.metrics("", metricsToken[1:], "wrong or missing token")
-	if _, err := n.keyferry("", "first-code"); err == nil {
+	if _, err := n.keyferry("", "setup-code"); err == nil {
 		t.Error("there is a code where there is an administrator")
 	}
 	var l coverage.Losses
-	if err := json.Unmarshal([]byte(n.must("", "cluster", "losses", st.Node, "-o", "json")), &l); err != nil || !l.Member || !l.Owner {
+	if err := json.Unmarshal([]byte(n.must("", "nodes", "show", "--losses", st.Node, "-o", "json")), &l); err != nil || !l.Member || !l.Owner {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if _, err := n.keyferry("", "cluster", "losses", "nobody"); err == nil || !strings.Contains(err.Error(), "no node") {
+	if _, err := n.keyferry("", "nodes", "show", "--losses", "nobody"); err == nil || !strings.Contains(err.Error(), "no node") {
 		t.Errorf("losses of no node: %v", err)
 	}
 }
@@ -99,5 +99,5 @@ func TestStartWithSlowHSM(t *testing.T) {
 	n.daemon.stop()
 	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 8000, Once: true})
 	n.start()
-	n.must("", "ident", "renew", "--new-key", "--yes")
+	n.must("", "identity", "renew", "--new-key", "--yes")
 }

@@ -29,7 +29,7 @@ func (u *upgrade) cardWaits() (afterUpgrade func()) {
 		if out, err := register(); err != nil || !strings.Contains(out, card.Check(anna.card.Point())) {
 			t.Fatalf("a card for a custodian, after the upgrade: %v\n%s", err, out)
 		}
-		u.must(0, "", "slots", "custody", demoAuto, "--cards", "--threshold", "1", "--holders", anna.name)
+		u.must(0, "", "slots", "custodians", demoAuto, "--cards", "--threshold", "1", "--holders", anna.name)
 		u.done(u.Nodes[0].Await(t.Context(), "all nodes wait for the card", func() (bool, error) {
 			return strings.Count(u.must(0, "", "custodians", "needs"), "0 of 1") == len(u.Nodes), nil
 		}))
@@ -37,7 +37,7 @@ func (u *upgrade) cardWaits() (afterUpgrade func()) {
 			t.Fatalf("the card takes the slot over: %v\n%s", err, out)
 		}
 		u.done(u.Nodes[0].Await(t.Context(), "only the card opens the slot", func() (bool, error) {
-			return strings.Count(u.must(0, "", "custody"), "with smart cards only") == len(u.Nodes), nil
+			return strings.Count(u.must(0, "", "slots", "codes"), "with smart cards only") == len(u.Nodes), nil
 		}))
 	}
 }

@@ -48,7 +48,7 @@ func (u *upgrade) oneLogin() {
 	u.works("with two newer nodes")
 	shows(create(older.Name), "is ready on "+older.Name)
 	u.works("after a forwarded form")
-	if out := u.must(2, "", "audit", "--act", fsm.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
+	if out := u.must(2, "", "audit", "--action", fsm.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
 		u.t.Errorf("the older node's audit log does not show the forwarded form:\n%s", out)
 	}
 	u.replace(1, u.older)

@@ -55,7 +55,7 @@ func read[T any](w *writers, args ...string) (v T, err error) {
 }
 
 func (w *writers) keys() string {
-	list, err := read[[]coverage.KeyCoverage](w, "coverage")
+	list, err := read[[]coverage.KeyCoverage](w, "keys", "list")
 	if err != nil {
 		return err.Error()
 	}

@@ -61,7 +61,7 @@ func newWriters(t *testing.T) *writers {
 	w.victim.start()
 	w.well.must("", "init")
 	var in node.Invitation
-	if err := json.Unmarshal([]byte(w.well.must("", "cluster", "invite", "node2", "-o", "json")), &in); err != nil {
+	if err := json.Unmarshal([]byte(w.well.must("", "nodes", "invite", "node2", "-o", "json")), &in); err != nil {
 		t.Fatal(err)
 	}
 	w.victim.must(in.Code+"\n", "join", "--address", in.Address, "--fingerprint", in.Fingerprint)
@@ -92,7 +92,9 @@ func (w *writers) command() error {
 	return w.do("app.put app/"+name, "", "apps", "add", name, "--slot", "own")
 }
 
-func (w *writers) rotate() error { return w.do("slot.rotate slot/own", "", "slots", "rotate", "own") }
+func (w *writers) rotate() error {
+	return w.do("slot.rotate slot/own", "", "slots", "rotate-code", "own")
+}
 
 // work is command for what happens some time after it: who asked may have got an answer by then, or not.
 func (w *writers) work() error {
@@ -227,7 +229,7 @@ func TestWrites(t *testing.T) {
 	}
 	w.startOnFullDisk()
 	w.checkPlaces()
-	w.well.must("", "audit", "export", "-o", filepath.Join(t.TempDir(), "trail")) // which verifies it
+	w.well.must("", "audit", "export", "--file", filepath.Join(t.TempDir(), "trail")) // which verifies it
 	w.checkStopped()
 }
 

@@ -191,7 +191,7 @@ client_of_the_cluster_signs() {
 	cp "$client_package" "$machines/node3/root"
 	expect 'keyferry-client enroll' on node3 'apt install --yes ./keyferry-client_*.deb'
 	expect 'not enrolled' on node3 "! $as keyferry-client status"
-	pin=$(on node1 'keyferry signing add program --slot web --pkcs11 --use ca,other -o json | jq -r .enrollment_code' | on node3 'keyferry-client enroll --json | jq -r .pin')
+	pin=$(on node1 'keyferry clients add program --slot web --pkcs11 --purpose ca,other -o json | jq -r .enrollment_code' | on node3 'keyferry-client enroll -o json | jq -r .pin')
 	local sign="PIN=$pin $as pkcs11-tool --module /usr/lib/keyferry/keyferry-pkcs11.so --login --pin env:PIN --sign --id 01 --mechanism SHA256-RSA-PKCS --input-file /etc/os-release"
 	on node3 "$sign" | on node1 'openssl dgst -sha256 -verify tls.der -keyform der -signature /dev/stdin /etc/os-release'
 	expect 'Signing works' on node3 "echo $pin | $as keyferry-client status --sign tls"
@@ -213,7 +213,7 @@ client_of_the_cluster_signs() {
 
 	expect 'Revoke it' on node3 'apt purge --yes keyferry-client'
 	fails on node3 'pgrep --exact keyferry-client'
-	on node1 'keyferry signing revoke program'
+	on node1 'keyferry clients revoke program'
 }
 
 # unprivileged requires that a text with /proc/PID/status and the environment shows no capability and no NOTIFY_SOCKET.
@@ -296,7 +296,7 @@ backups_and_credentials() {
 	END
 	on node1 'systemctl reload keyferry'
 	await slot_is node1 web active
-	on node1 'keyferry backup test; keyferry backup now'
+	on node1 'keyferry backup test; keyferry backup create'
 	stored node1 '/srv/backups/*.tar'
 	stored node3 '/home/vault/keyferry/*.tar'
 }
@@ -382,7 +382,7 @@ kill_the_daemon() {
 	await slot_is node2 web active
 
 	# The code file was written once, and has been recognized ever since.
-	on node2 "keyferry audit --act app.deliver --result done -o json | jq -e 'length == 1'"
+	on node2 "keyferry audit --action app.deliver --result done -o json | jq -e 'length == 1'"
 }
 
 # node2 gets a passphrase from a credential, and node3 a TPM, for which swtpm stands in.

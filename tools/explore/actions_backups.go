@@ -233,7 +233,7 @@ func (w *world) pathOf(b savedFile) string {
 
 func (w *world) backUp(machines ...*machine) error {
 	for _, m := range machines {
-		if _, err := w.change(m, "", "", "backup", "now"); err != nil {
+		if _, err := w.change(m, "", "", "backup", "create"); err != nil {
 			return err
 		}
 	}
@@ -374,7 +374,7 @@ func (w *world) fileWith(k *key) (string, error) {
 func (w *world) downloadBackup(t target) error {
 	path := filepath.Join(w.dir, "download.tar")
 	before := w.opened[path]
-	_, failed := w.change(t.m, "", "", "backup", "now", "--file", path)
+	_, failed := w.change(t.m, "", "", "backup", "create", "--file", path)
 	if _, err := os.Stat(path); err != nil {
 		return errors.Join(failed, err)
 	}

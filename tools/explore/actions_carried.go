@@ -25,7 +25,7 @@ func certificateRestorable(w *world, t target) bool {
 func (w *world) restoreCertificate(t target) error {
 	path := filepath.Join(w.dir, "certified.tar")
 	defer os.Remove(path)
-	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
+	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 
@@ -49,7 +49,7 @@ func (w *world) restoreCertificate(t target) error {
 func (w *world) carryBackup(t target) error {
 	path := filepath.Join(w.dir, "carried.tar")
 	defer os.Remove(path)
-	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
+	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 

@@ -96,7 +96,7 @@ func (w *world) signRequest(t target) (string, error) {
 	}
 
 	var signed struct{ Chain string }
-	if err := w.changeInto(&signed, t.m, "certificate.issue", "", "keys", "sign-request", t.slot, t.k.fingerprint[:16], file, "--use", "tls"); err != nil {
+	if err := w.changeInto(&signed, t.m, "certificate.issue", "", "keys", "sign-request", t.slot, t.k.fingerprint[:16], file, "--purpose", "tls"); err != nil {
 		return "", err
 	}
 

@@ -77,7 +77,7 @@ func (w *world) createSpare(t target) error {
 
 func (w *world) removeSpare(t target) error {
 	w.snapshot = nil
-	_, err := w.change(t.m, "domain.remove-spare", w.code, "domains", "remove-spare", slotNames[1], "--yes")
+	_, err := w.change(t.m, "domain.remove-spare", w.code, "domains", "spare", "--remove", slotNames[1], "--yes")
 	return err
 }
 

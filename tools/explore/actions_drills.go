@@ -79,7 +79,7 @@ func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) 
 func (w *world) failDrill(t target) error {
 	path := filepath.Join(w.dir, "drill.tar")
 	defer os.Remove(path)
-	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
+	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 

@@ -69,7 +69,7 @@ func (w *world) onEscrow(t target, args ...string) error {
 
 func (w *world) createMaster(t target) error {
 	k := newKey(t, master)
-	if _, err := w.change(t.m, "", "", "slots", "uses", t.slot, "--allow", "escrow,"+strings.Join(allUses, ",")); err != nil {
+	if _, err := w.change(t.m, "", "", "slots", "purposes", t.slot, "--allow", "escrow,"+strings.Join(allUses, ",")); err != nil {
 		return err
 	}
 
@@ -109,7 +109,11 @@ func (w *world) recoverKey(t target) error {
 			return err
 		}
 	}
-	came, err := w.restoreWith(t, "", "escrow", "recover", t.k.fingerprint)
+	if err := w.reviewOperation(t.m, "/escrow/keys/recover", map[string]any{"slot": t.slot, "key": t.k.fingerprint}); err != nil {
+		return err
+	}
+
+	came, err := w.restoreWith(t, "", "keys", "restore", t.slot, t.k.fingerprint, "--escrow")
 	if (err == nil || refused(err)) && !slices.Contains(came, t.k) {
 		return w.broken(notRecovered, "%s on %s: %v", t.k, t.node, err)
 	}

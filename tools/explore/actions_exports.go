@@ -44,7 +44,7 @@ func (w *world) exportKey(t target) error {
 
 	_, failed := w.change(t.m, "", "", export...)
 	t.k.exported = t.k.exported || failed == nil
-	if _, err := w.change(t.m, "", "", "keys", "close-export", t.slot); err != nil {
+	if _, err := w.change(t.m, "", "", "keys", "exports", "--close", t.slot); err != nil {
 		return err
 	}
 	if err := w.checkExportClosed(t, export); err != nil {

@@ -37,7 +37,7 @@ func grantActions() []action {
 		{name: "revoke-client", weight: 4, takes: aNode | aClient, ops: "RevokeSigningClient",
 			when: func(w *world, t target) bool { return w.clients[t.client].slot != "" && !grantWaits(w, t) },
 			run:  func(w *world, t target) error { return w.revoke(t.m, t.client) }},
-		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "ResumeSigningClient", run: (*world).resume,
+		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "OpenSigningClient", run: (*world).resume,
 			when: func(w *world, t target) bool { // a token that was exposed must stay useless
 				c := w.clients[t.client]
 				return resumable(w, t) || (c.closed && switchable(w, t)) || (c.suspended && c.credential.ended == exposed)
@@ -142,7 +142,7 @@ const appRights = "sign,derive,wrap,create-single,certificates,rename,delete"
 // granting returns the act and the command that give a client other terms.
 func (w *world) granting(name string, to terms) (act string, args []string) {
 	command := "add"
-	flags := []string{"--slot", to.slot, "--use", to.uses}
+	flags := []string{"--slot", to.slot, "--purpose", to.uses}
 	_, exists := w.clients[name]
 	switch {
 	case exists && to.name == "":
@@ -170,7 +170,7 @@ func (w *world) granting(name string, to terms) (act string, args []string) {
 	if to.name != "" {
 		flags = append(flags, "--key", to.name)
 	}
-	return "signing." + command, append([]string{"signing", command, name}, flags...)
+	return "signing." + command, append([]string{"clients", command, name}, flags...)
 }
 
 func (w *world) grant(m *machine, name string, to terms) error {
@@ -257,7 +257,7 @@ func (w *world) endRequest(name string, granted bool) {
 }
 
 func (w *world) revoke(m *machine, name string) error {
-	_, err := w.change(m, "signing.revoke", "", "signing", "revoke", name)
+	_, err := w.change(m, "signing.revoke", "", "clients", "revoke", name)
 	if err == nil {
 		w.clients[name].credential.end("revoked")
 		delete(w.clients, name)
@@ -315,12 +315,7 @@ func (w *world) expose() {
 }
 
 func (w *world) resume(t target) error {
-	act := "signing.resume"
-	if w.program.closes {
-		act = "signing.open"
-	}
-
-	_, err := w.change(t.m, act, "", "signing", "resume", t.client)
+	_, err := w.change(t.m, "signing.open", "", "clients", "open", t.client)
 	c := w.clients[t.client]
 	if err == nil {
 		c.suspended = false
@@ -331,7 +326,7 @@ func (w *world) resume(t target) error {
 }
 
 func (w *world) enrollAgain(t target) error {
-	out, err := w.change(t.m, "", "", "signing", "new-code", t.client)
+	out, err := w.change(t.m, "", "", "clients", "new-code", t.client)
 	if err != nil {
 		return err
 	}

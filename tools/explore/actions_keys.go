@@ -39,19 +39,16 @@ var keyActions = []action{
 		when: func(_ *world, t target) bool { return t.k.usable() && t.k.request == "" }},
 	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, ops: "WithdrawDestruction", run: (*world).withdrawDestruction,
 		when: func(w *world, t target) bool {
-			return w.program.has("withdraw-destruction") && t.k.ordered && len(w.holders(t.k)) > 0 && w.twin(t.k) == nil
+			return t.k.ordered && len(w.holders(t.k)) > 0 && w.twin(t.k) == nil
 		}},
 	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: (*world).confirmLoss,
 		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
 	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: (*world).confirmCertificateLoss,
 		when: func(w *world, t target) bool { return w.program.carries && isCurrent(w, t) && t.k.lacksCertificate() }},
-	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "keep", "follow", "find"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
+	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "restore", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
 		run: (*world).decideDeletion,
 		when: func(w *world, t target) bool {
 			applies := t.how == "restore" || t.k.mayEnd == byPolicy
-			if t.how == "find" {
-				applies = w.program.findsWay && len(w.holders(t.k)) > 0
-			}
 			return t.k.usable() && w.last.anywhere(t.k, "removed") && applies
 		}},
 	{name: "release-key", weight: 8, takes: seatOfKey, ops: "ReleaseKeys", run: (*world).releaseKey,
@@ -122,7 +119,7 @@ func (w *world) createKeyAs(t target, k *key) error {
 	switch t.how {
 	case fixed:
 		k.kind = fixed
-		args = append(args, "--not-extractable")
+		args = append(args, "--non-extractable")
 	case symmetric:
 		k.kind = symmetric
 		k.use = "other"
@@ -134,7 +131,7 @@ func (w *world) createKeyAs(t target, k *key) error {
 		args = append(args, "--type", wrapping)
 	case "other":
 		k.use = t.how
-		args = append(args, "--use", t.how)
+		args = append(args, "--purpose", t.how)
 	}
 
 	var made struct{ Fingerprint string }
@@ -206,7 +203,7 @@ func (w *world) certify(t target) error {
 	if w.find(func(k *key) bool { return k != t.k && k.label == name }) != nil {
 		name = t.k.id
 	}
-	args := []string{"keys", "certify", t.slot, name, "--name", t.k.stem, "--use", "ca"}
+	args := []string{"keys", "certify", t.slot, name, "--name", t.k.stem, "--purpose", "ca"}
 	if t.k.hasRealCertificate() {
 		args = append(args[:4], "--replace", "--self-signed")
 	}
@@ -295,8 +292,19 @@ func (w *world) destroyKey(t target) error {
 	return err
 }
 
+// withdrawDestruction asks for the way back first, because the command restores a key whose destruction has begun from a backup or escrow.
 func (w *world) withdrawDestruction(t target) error {
-	err := w.onKey(t, "", "withdraw-destruction")
+	out, err := w.typed(t.m, "", "keys", "restore", t.slot, t.k.fingerprint, "--destroyed", "--dry-run", "-o", "json")
+	if err != nil {
+		return err
+	}
+
+	var ways []struct{ Way string }
+	if json.Unmarshal([]byte(out), &ways) != nil || len(ways) != 1 || ways[0].Way != "withdraw" {
+		return refusal("the order can no longer be withdrawn")
+	}
+
+	err = w.onKey(t, "", "restore", "--destroyed")
 	if err == nil {
 		t.k.revive()
 	}
@@ -333,20 +341,30 @@ func (v *view) anywhere(k *key, state string) bool {
 }
 
 func (w *world) decideDeletion(t target) error {
-	args := []string{"sync", t.how, "--slot", t.slot, "--key", t.k.fingerprint}
-	if t.how == "find" { // the command chooses between the other two ways back
-		// Its dry run prints the ways as JSON, so the review of the same operation comes from the other command.
-		if err := w.review(t.m, "", []string{"sync", "restore", "--slot", t.slot, "--key", t.k.fingerprint}); err != nil {
-			return err
-		}
-		args = []string{"keys", "restore", t.slot, t.k.fingerprint}
+	if t.how == "restore" {
+		return w.copyBack(t)
 	}
 
-	_, err := w.change(t.m, "", "", args...)
-	if err == nil && t.how == "follow" {
+	_, err := w.change(t.m, "", "", "sync", "follow", t.slot, t.k.fingerprint)
+	if err == nil {
 		t.k.end = byPerson
 		t.k.ordered = true
 	}
+	return err
+}
+
+// copyBack restores a key from the nodes that still have it. With --to, the command takes no other way.
+func (w *world) copyBack(t target) error {
+	if err := w.reviewOperation(t.m, "/sync/restore", map[string]any{"slot": t.slot, "keys": []string{t.k.fingerprint}}); err != nil {
+		return err
+	}
+
+	var nodes []string
+	for _, m := range w.members {
+		nodes = append(nodes, m.name)
+	}
+
+	_, err := w.change(t.m, "", "", "keys", "restore", t.slot, t.k.fingerprint, "--to", strings.Join(nodes, ","))
 	return err
 }
 
@@ -387,7 +405,7 @@ func (w *world) carryPackage(t target) error {
 	file := filepath.Join(w.dir, "keys.keyferry")
 	defer os.Remove(file)
 
-	args := []string{"sync", "build", "--slot", t.slot, "--key", t.k.fingerprint, "--to", to.name, "-o", file}
+	args := []string{"sync", "create", "--slot", t.slot, "--key", t.k.fingerprint, "--to", to.name, "--file", file}
 	if to.holds(t.k) {
 		args = append(args, "--certificates")
 	}

@@ -83,7 +83,7 @@ func (w *world) locate(machines []*machine) error {
 		return err
 	}
 	for _, o := range machines[1:] {
-		if _, err := w.typed(m, "", "cluster", "locate", o.name, o.peer); err != nil {
+		if _, err := w.typed(m, "", "nodes", "locate", o.name, o.peer); err != nil {
 			return w.broken(remedyFails, "%v", err)
 		}
 	}
@@ -169,7 +169,7 @@ func (w *world) appendEntry(m *machine) error {
 		if err := m.get("/status", &s); err != nil || !s.Quorum {
 			return cmp.Or(err, w.broken(notSettled, "%s has no majority", m.name))
 		}
-		if _, err := w.run(m, "", "audit", "export", "-o", file); err != nil {
+		if _, err := w.run(m, "", "audit", "export", "--file", file); err != nil {
 			return errors.Join(w.broken(notSettled, "%s cannot record an act", m.name), err)
 		}
 		return nil

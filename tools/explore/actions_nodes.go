@@ -136,7 +136,7 @@ func (w *world) addNode(t target) error {
 func (w *world) invite(name string) (i invitation, err error) {
 	m := w.first()
 	if w.owner != nil {
-		err := w.changeInto(&i, m, "invite.add", "", "cluster", "invite", name)
+		err := w.changeInto(&i, m, "invite.add", "", "nodes", "invite", name)
 		return i, err
 	}
 
@@ -149,7 +149,7 @@ func (w *world) invite(name string) (i invitation, err error) {
 	}
 
 	w.stopAgents()
-	if _, err := w.change(m, "", "", "ident", "replace-owner", "--yes"); err != nil {
+	if _, err := w.change(m, "", "", "identity", "replace-owner", "--yes"); err != nil {
 		return i, err
 	}
 
@@ -160,7 +160,7 @@ func (w *world) invite(name string) (i invitation, err error) {
 		if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
 			return cmp.Or(err, errors.New("the cluster still has its old owner"))
 		}
-		return w.changeInto(&i, m, "invite.add", "", "cluster", "invite", name)
+		return w.changeInto(&i, m, "invite.add", "", "nodes", "invite", name)
 	}); err != nil {
 		return i, fmt.Errorf("the new owner does not certify the nodes: %v", err)
 	}
@@ -198,7 +198,7 @@ func (w *world) removeNode(t target) error {
 	if err := w.checkPreview(t.m); err != nil {
 		return err
 	}
-	if _, err := w.change(w.other(t.m), "node.remove", "", w.program.nodesNoun(), "remove", t.node, t.m.giveUp()); err != nil {
+	if _, err := w.change(w.other(t.m), "node.remove", "", "nodes", "remove", t.node, t.m.giveUp()); err != nil {
 		return err
 	}
 	return w.afterRemoval(t.m)
@@ -207,7 +207,7 @@ func (w *world) removeNode(t target) error {
 // declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
 func (w *world) declareStolen(t target) error {
 	m := w.other(t.m)
-	if _, err := w.change(m, "node.remove", "", w.program.nodesNoun(), "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
+	if _, err := w.change(m, "node.remove", "", "nodes", "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
 		return err
 	}
 
@@ -224,7 +224,7 @@ func (w *world) declareStolen(t target) error {
 	if err := m.get("/cluster/stolen", &thefts); err != nil || thefts[0].Open == 0 {
 		return err
 	}
-	_, err := w.change(m, "", "", "cluster", "stolen", "--settle", thefts[0].Record)
+	_, err := w.change(m, "", "", "nodes", "stolen", "--settle", thefts[0].Record)
 	return err
 }
 
@@ -252,7 +252,7 @@ func (w *world) replaceNode(t target) error {
 		}
 	}
 
-	out, err := w.change(w.other(t.m), "node.remove", "", w.program.nodesNoun(), "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
+	out, err := w.change(w.other(t.m), "node.remove", "", "nodes", "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (w *world) goOffline(t target) error {
 		}
 	}
 
-	if _, err := w.change(t.m, "settings.set", "", "cluster", "set", "--offline"); err != nil {
+	if _, err := w.change(t.m, "settings.set", "", "cluster", "settings", "--offline"); err != nil {
 		return err
 	}
 
@@ -49,7 +49,7 @@ func (w *world) goOffline(t target) error {
 		return failed
 	}
 
-	if _, err := w.change(w.first(), "settings.set", "", "cluster", "set", "--offline=false"); err != nil {
+	if _, err := w.change(w.first(), "settings.set", "", "cluster", "settings", "--offline=false"); err != nil {
 		return fmt.Errorf("the declaration cannot be ended: %v", err) // no refusal, because the record could not follow
 	}
 	return failed

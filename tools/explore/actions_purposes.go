@@ -18,7 +18,7 @@ func purposeActions() []action {
 }
 
 func (w *world) setPurpose(t target) error {
-	err := w.onKey(t, "", "purpose", "--use", t.how)
+	err := w.onKey(t, "", "purpose", "--purpose", t.how)
 	if err == nil {
 		t.k.use, t.k.wasCA = t.how, t.k.wasCA || t.k.use != "other"
 	}

@@ -28,7 +28,7 @@ func (w *world) grantReplicas(t target) error {
 
 // replaceCredential: the copy that runs keeps signing, and so does one that starts with the new file.
 func (w *world) replaceCredential(t target) error {
-	printed, err := w.change(t.m, "", "", "signing", "new-code", server)
+	printed, err := w.change(t.m, "", "", "clients", "new-code", server)
 	if err != nil {
 		return err
 	}

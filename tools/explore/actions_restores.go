@@ -62,7 +62,7 @@ func (w *world) restoreWith(t target, code string, args ...string) (came []*key,
 		if k.slot != t.slot || !after.has(k) || t.m.holds(k) {
 			continue
 		}
-		if k.ordered && args[0] != "escrow" && !slices.Contains(args, "--destroyed") {
+		if k.ordered && !slices.Contains(args, "--escrow") && !slices.Contains(args, "--destroyed") {
 			return nil, w.broken(notDestroyed, "%s was restored without --destroyed", k)
 		}
 		k.revive()

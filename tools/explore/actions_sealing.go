@@ -47,7 +47,7 @@ func (w *world) allowSealing(t target) error {
 	if err := w.enroll(t); err != nil || w.program.promises {
 		return err
 	}
-	_, err := w.change(w.first(), "signing.change", "", "signing", "change", t.caller(), "--rights", appRights+",non-extractable")
+	_, err := w.change(w.first(), "signing.change", "", "clients", "change", t.caller(), "--rights", appRights+",non-extractable")
 	return err
 }
 

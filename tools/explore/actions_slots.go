@@ -138,7 +138,7 @@ func (w *world) changeMode(t target) error {
 func (w *world) changeCode(t target) (err error) {
 	switch s := t.m.seats[t.slot]; {
 	case s.mode == "generated":
-		_, err = w.change(t.m, "slot.rotate", "", "slots", "rotate", t.slot)
+		_, err = w.change(t.m, "slot.rotate", "", "slots", "rotate-code", t.slot)
 	case s.code == slotCode:
 		_, err = w.change(t.m, "slot.change-code", slotCode+"\n"+otherCode, "slots", "change-code", t.slot)
 	default:
@@ -168,7 +168,7 @@ func (w *world) setAccounts(t target) error {
 	s := w.slots[t.slot]
 	s.selected = t.how != "all"
 	w.lists = nil
-	return w.setSlot(t, s, "slot.partition", "uses", "--accounts", t.how)
+	return w.setSlot(t, s, "slot.partition", "purposes", "--accounts", t.how)
 }
 
 func (w *world) sealSlot(t target) error {
@@ -178,7 +178,7 @@ func (w *world) sealSlot(t target) error {
 	if t.how == "backup" {
 		flags = append(flags, "--backup-first")
 	}
-	if err := w.setSlot(t, s, "slot.sync", "policy", flags...); err != nil {
+	if err := w.setSlot(t, s, "slot.sync", "sync", flags...); err != nil {
 		return err
 	}
 
@@ -195,14 +195,14 @@ func (w *world) setSync(t target) error {
 		s.follows = false
 		flags = append(flags, "--deletions", "stay")
 	}
-	return w.setSlot(t, s, "slot.sync", "policy", flags...)
+	return w.setSlot(t, s, "slot.sync", "sync", flags...)
 }
 
 func (w *world) setDeletions(t target) error {
 	s := w.slots[t.slot]
 	s.follows = t.how != "stay"
 	w.alarmed = w.alarmed || w.find(func(k *key) bool { return k.deleted }) != nil // a closed token may turn out to have lost most of its keys
-	return w.setSlot(t, s, "slot.sync", "policy", "--deletions", t.how)
+	return w.setSlot(t, s, "slot.sync", "sync", "--deletions", t.how)
 }
 
 func (w *world) setUses(t target) error {
@@ -215,7 +215,7 @@ func (w *world) setUses(t target) error {
 		uses += ",escrow"
 	}
 	w.lists = nil // the slot's clients get back what they were granted, under the policy for this act
-	return w.setSlot(t, s, "slot.partition", "uses", "--allow", uses)
+	return w.setSlot(t, s, "slot.partition", "purposes", "--allow", uses)
 }
 
 func (w *world) removeSlot(t target) error {

@@ -32,7 +32,7 @@ var unexplored = map[string]string{
 	"All tokens are in SoftHSM, which has one level":           "SetLevel",
 	"A node that leaves joins again, and all members can vote": "StayInCluster SetVote",
 	"It changes a record, and no token":                        "ReportKeyAgain UploadReceipt",
-	"An action has the same effect by another operation":       "ActivateMasterKey PutCertificateBack",
+	"An action has the same effect by another operation":       "ActivateMasterKey PutCertificateBack ResumeSigningClient",
 }
 
 func TestEachOperationIsExplored(t *testing.T) {

@@ -42,7 +42,7 @@ func (w *world) resetPassword(m *machine) (string, error) {
 	var reset struct {
 		Password string `json:"temporary_password"`
 	}
-	err := w.changeInto(&reset, m, "", "", "people", "password", staff)
+	err := w.changeInto(&reset, m, "", "", "people", "reset-password", staff)
 	p := w.people[staff]
 	if err == nil {
 		p.password = ""

@@ -103,7 +103,7 @@ func (w *world) useSpare(t target) error {
 	}
 
 	k.fingerprint = made.Fingerprint
-	if _, err := w.typed(w.spare, "", "backup", "now"); err != nil {
+	if _, err := w.typed(w.spare, "", "backup", "create"); err != nil {
 		return err
 	}
 
@@ -160,7 +160,7 @@ func (w *world) keepCopy(t target) error {
 	}
 
 	path := filepath.Join(dir, "download.tar")
-	if _, err := w.change(t.m, "", "", "backup", "now", "--file", path); err != nil {
+	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 

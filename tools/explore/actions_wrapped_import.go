@@ -47,7 +47,7 @@ func (w *world) importWrapped(t target) error {
 	w.add(k, public)
 
 	if t.how == "end" {
-		_, err = w.typed(t.m, "", "keys", "end-import", t.slot)
+		_, err = w.typed(t.m, "", "keys", "prepare-import", "--end", t.slot)
 	}
 	return err
 }

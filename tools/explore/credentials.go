@@ -106,7 +106,7 @@ func (w *world) startAgent(name, code string, replicas bool) (*agent, error) {
 // redeem gives an enrollment code to a command of keyferry-client, and returns the PIN that it shows.
 func (w *world) redeem(name, code string, args ...string) (pin string, err error) {
 	w.note("%s$ keyferry-client %s", name, strings.Join(args, " "))
-	cmd := exec.Command(w.program.beside("keyferry-client"), append(args, "--json")...)
+	cmd := exec.Command(w.program.beside("keyferry-client"), append(args, "-o", "json")...)
 	cmd.Stdin = strings.NewReader(code + "\n")
 	printed, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {

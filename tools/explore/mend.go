@@ -96,8 +96,6 @@ func (w *world) keyRemedy(v *view, k *key) (action, how string) {
 		return "copy-local-backup", ""
 	case w.needsAcceptance(v, k):
 		return "accept-key", ""
-	case !k.stays() && holders < len(w.members) && v.reports("deletion_postponed", "token_lost_keys") && k.mayEnd == byPolicy:
-		return "decide-deletion", "keep"
 	case !k.stays() && holders < len(w.members), k.sealed && v.anywhere(k, "removed"):
 		return "decide-deletion", "restore"
 	case w.crls[k.fingerprint] != nil && w.crls[k.fingerprint].due:

@@ -71,7 +71,7 @@ func (p restorePlan) command(w *world) (input string, args []string) {
 // backUpNightly stands for the backups that nodes create each night. A node may refuse, for example because a slot is closed.
 func (w *world) backUpNightly(machines ...*machine) error {
 	for _, m := range machines {
-		if _, err := w.typed(m, "", "backup", "now"); err != nil && !refused(err) {
+		if _, err := w.typed(m, "", "backup", "create"); err != nil && !refused(err) {
 			return err
 		}
 	}

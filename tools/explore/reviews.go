@@ -1,8 +1,11 @@
 package explore
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -128,6 +131,40 @@ func (w *world) review(m *machine, input string, args []string) error {
 		return err
 	}
 
+	return w.recordReview(out)
+}
+
+// reviewOperation takes the dry run of an operation of the API, for a command that has a dry run of its own.
+func (w *world) reviewOperation(m *machine, path string, request map[string]any) error {
+	if w.reviews.before == nil {
+		return nil
+	}
+
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+
+	w.note("%s: dry run of POST %s %s", m.name, path, body)
+	r, err := m.api.Post("http://keyferry/api/v1/dry-run"+path, "application/json", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer r.Body.Close()
+
+	answer, err := io.ReadAll(r.Body)
+	if err != nil {
+		return err
+	}
+	if r.StatusCode != http.StatusOK { // the real command must then be refused too, or have no consequences
+		w.note("    %s", answer)
+		return nil
+	}
+	return w.recordReview(string(answer))
+}
+
+// recordReview adds the JSON of a dry run to the reviews of the step.
+func (w *world) recordReview(out string) error {
 	var r review
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		return w.broken(dryRunWrong, "it prints no review: %q", out)

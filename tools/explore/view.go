@@ -224,8 +224,8 @@ func (w *world) observe() (*view, error) {
 		return nil, err
 	}
 
-	if w.program.has("vanished") && w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {
-		out, err := w.run(m, "", "keys", "vanished", "-o", "json")
+	if w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {
+		out, err := w.run(m, "", "keys", "list", "--show", "vanished", "-o", "json")
 		if failed := json.Unmarshal([]byte(out), &v.vanished); failed != nil {
 			return nil, fmt.Errorf("keys vanished: %v, %w", err, failed)
 		}

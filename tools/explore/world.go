@@ -57,8 +57,7 @@ type program struct {
 	records bool // its clients can have a record of each use
 	onNodes bool // they can run on the nodes
 
-	hasSets  bool // it has sets of policies
-	findsWay bool // its "keys restore" finds the way to bring a key back
+	hasSets bool // it has sets of policies
 
 	rollsOver    bool // it has "keys certify --like", and the other ways to bring an existing CA
 	placeholders bool // it has "keys certify --placeholder"
@@ -101,29 +100,15 @@ func loadProgram(path string) (program, error) {
 		placeholders: knows("keys", "certify", "--placeholder"),
 		rollsOver:    knows("keys", "certify", "--like=old"),
 		givesWay:     knows("repair", "--two-clusters"),
-		findsWay:     knows("keys", "restore", "--escrow"),
 		promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
 	}, nil
 }
 
-// has reports whether "keyferry keys" has a command. Earlier releases lack some.
-func (p program) has(command string) bool {
-	if p.findsWay && (command == "vanished" || command == "withdraw-destruction") { // they work, but help no longer lists them
-		return true
-	}
-	return strings.Contains(p.keysHelp, "\n  "+command+" ")
-}
+// has reports whether "keyferry keys" has a command.
+func (p program) has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
 
 // hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
 func (p program) hasSecrets() bool { return p.has("purpose") }
-
-// nodesNoun returns the first word of the commands that remove a node. Their earlier names have no dry run.
-func (p program) nodesNoun() string {
-	if p.reviews {
-		return "nodes"
-	}
-	return "cluster"
-}
 
 // beside returns the path of another file of the same build, such as keyferry-client.
 func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }

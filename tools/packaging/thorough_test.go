@@ -80,7 +80,7 @@ func TestDemoFromThePackage(t *testing.T) {
 		if now := workers(); now == "" || now == before {
 			return false
 		}
-		out, err = keyferry("slots", "try", "demo-auto")
+		out, err = keyferry("slots", "check-code", "demo-auto")
 		return err == nil
 	}) {
 		t.Errorf("the daemon has no working module after its program was replaced: %s", out)
