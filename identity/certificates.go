@@ -77,11 +77,6 @@ func Certificate(r *x509.CertificateRequest, poc *x509.Certificate, owner crypto
 	return certificate(r, hosts, poc, owner, now)
 }
 
-// Unlimited is a PIC that holds for any host. Older programs refuse connections under another one.
-func Unlimited(r *x509.CertificateRequest, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
-	return certificate(r, nil, poc, owner, now)
-}
-
 func certificate(r *x509.CertificateRequest, hosts []string, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
 	t := identityTemplate(r.Subject.CommonName, r.Subject.SerialNumber, now)
 	constrainHosts(t, hosts)

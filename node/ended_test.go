@@ -34,7 +34,7 @@ func TestIdentityEnded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended, err := a.Identity.certify(a.State(), request.Raw, time.Now().Add(-identity.IdentityLife-time.Hour))
+	ended, err := a.Identity.certify(request.Raw, time.Now().Add(-identity.IdentityLife-time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestAllIdentitiesEnded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		der, err := members[0].Identity.certify(m.State(), request.Raw, time.Now().Add(-identity.IdentityLife-time.Hour))
+		der, err := members[0].Identity.certify(request.Raw, time.Now().Add(-identity.IdentityLife-time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -340,9 +340,8 @@ func sameHosts(c *x509.Certificate, hosts []string) bool {
 	return len(c.DNSNames)+len(c.IPAddresses) == len(hosts)
 }
 
-// certify makes an identity certificate with the owner key: for the hosts that the request names, where all members of s
-// connect under such a one.
-func (id *Identity) certify(s *fsm.State, request []byte, now time.Time) ([]byte, error) {
+// certify makes an identity certificate with the owner key, for the hosts that the request names.
+func (id *Identity) certify(request []byte, now time.Time) ([]byte, error) {
 	id.mu.Lock()
 	pok, poc := id.pok, id.poc
 	if id.next != nil {
@@ -358,9 +357,6 @@ func (id *Identity) certify(s *fsm.State, request []byte, now time.Time) ([]byte
 	r, err := identity.ParseRequest(request)
 	if err != nil {
 		return nil, err
-	}
-	if !canLimitHosts(s) {
-		return identity.Unlimited(r, poc, pok, now)
 	}
 	return identity.Certificate(r, poc, pok, now)
 }

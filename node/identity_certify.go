@@ -15,12 +15,8 @@ import (
 // A key that the owner key certifies can act as a node everywhere. So the node with the owner key requires the one-time code,
 // which no node stores, and certifies no second key for a member; see recertify for the ways to replace one.
 
-// protocolCodes is the first protocol that sends the code itself. Older nodes expect its hash, which every node has.
-const protocolCodes = 3
-
 // A certifyRequest asks the node with the owner key for an identity certificate.
 type certifyRequest struct {
-	Invite  string        `json:"invite,omitempty"` // hash of the one-time code, from and for older programs
 	Code    string        `json:"code,omitempty"`
 	Request []byte        `json:"request"`
 	Ahead   time.Duration `json:"ahead"` // how far the clock of the new node is ahead of that of the node that asks
@@ -44,15 +40,6 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
 	}
 
-	if rn.m.State().Nodes[holder].Protocol < protocolCodes {
-		hash, err := fsm.HashCode(q.Code)
-		if err != nil {
-			return nil, err
-		}
-		q.Invite = hash
-		q.Code = ""
-	}
-
 	var a certifyAnswer
 	if err := rn.m.Peers.Post(ctx, holder, certifyPath, q, &a); err != nil {
 		return nil, err
@@ -71,15 +58,17 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 		return nil, err
 	}
 
-	s := rn.m.State()
 	key := acts.DigestHex(r.RawSubjectPublicKeyInfo)
 	name := r.Subject.CommonName
-	invite, err := inviteHash(s, name, q)
+	if q.Code == "" {
+		return nil, errors.New("the invitation code is missing")
+	}
+	invite, err := fsm.HashCode(q.Code)
 	if err != nil {
 		return nil, err
 	}
 
-	s = rn.awaitInvite(invite)
+	s := rn.awaitInvite(invite)
 	if err := s.CheckInvite(invite, name, key, time.Now()); err != nil {
 		return nil, err
 	}
@@ -101,7 +90,7 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 	if err := rn.m.node.refuseClock(clock, "the new node "+name, rn.m.Name()+", which certifies it"); err != nil {
 		return nil, err
 	}
-	return rn.m.Identity.certify(s, q.Request, rn.m.node.cfg.Now())
+	return rn.m.Identity.certify(q.Request, rn.m.node.cfg.Now())
 }
 
 // awaitInvite returns the state once it has an invitation, or after a short time: the node that asks may be ahead of this one.
@@ -110,22 +99,4 @@ func (rn *renewal) awaitInvite(hash string) *fsm.State {
 		_, known := s.Invites[hash]
 		return known
 	})
-}
-
-// inviteHash returns the hash of the one-time code in a request. While a member runs an older program, which does not forward
-// the code, the hash is accepted, except for the name of a former node, which could then be impersonated.
-func inviteHash(s *fsm.State, name string, q certifyRequest) (string, error) {
-	switch {
-	case q.Code != "":
-		return fsm.HashCode(q.Code)
-	case s.Protocol() >= protocolCodes:
-		return "", errors.New("the invitation code is missing")
-	}
-	for _, signer := range s.Signers {
-		if signer.Node == name {
-			return "", fmt.Errorf("there was a node %q before, and the node that was asked runs an older program: "+
-				"upgrade it first, or join at a node that is upgraded", name)
-		}
-	}
-	return q.Invite, nil
 }

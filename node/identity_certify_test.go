@@ -41,8 +41,8 @@ func TestCertifyNobodyTwice(t *testing.T) {
 		want string // in the refusal
 	}{
 		{"in the name of a member, with the code", certifyRequest{Code: inv.Code, Request: requestFor(t, "node1", newP521(t))}, "with another identity key"},
-		{"in the name of a member, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node1", newP521(t))}, "the invitation code is missing"},
-		{"for a new node, with the hash", certifyRequest{Invite: hash, Request: requestFor(t, "node3", newP521(t))}, "the invitation code is missing"},
+		{"for a new node, without a code", certifyRequest{Request: requestFor(t, "node3", newP521(t))}, "the invitation code is missing"},
+		{"for a new node, with the hash as its code", certifyRequest{Code: hash, Request: requestFor(t, "node3", newP521(t))}, "code"},
 		{"for a new node, with another code", certifyRequest{Code: strings.Repeat("2", 20), Request: requestFor(t, "node3", newP521(t))}, "not known"},
 		{"for a new node, with the code", certifyRequest{Code: inv.Code, Request: requestFor(t, "node3", newP521(t))}, ""},
 	} {
@@ -82,22 +82,5 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 	}
 	if err := <-invited; err != nil {
 		t.Fatal(err)
-	}
-}
-
-// While a member runs an older program, which passes the hash of the code only, new nodes can join there, but in no name
-// that the cluster has known.
-func TestInvitationOfOlderNodes(t *testing.T) {
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: 3}, "node2": {Name: "node2", Protocol: 2}},
-		Signers: map[string]fsm.Signer{"x": {Node: "gone"}}}
-	if got, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); got != "hash" || err != nil {
-		t.Errorf("a new name: %q, %v", got, err)
-	}
-	if _, err := inviteHash(s, "gone", certifyRequest{Invite: "hash"}); err == nil || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("the name of a node that was removed: %v", err)
-	}
-	s.Nodes["node2"] = fsm.Node{Name: "node2", Protocol: 3}
-	if _, err := inviteHash(s, "node3", certifyRequest{Invite: "hash"}); err == nil {
-		t.Error("the hash is taken though all nodes pass the code")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -16,9 +15,6 @@ import (
 // Identity certificates are valid only for the hosts of their node, so that no node can pose as another web site to browsers that
 // trust the owner. A node whose configuration names another host needs another identity certificate; until it has one, its
 // TLS certificate omits that host, and the node stays in the cluster.
-
-// protocolHosts is the first protocol that accepts such certificates.
-const protocolHosts = 3
 
 // hosts returns the names and addresses of the node.
 func (n *Node) hosts() []string { return hostsOf(n.cfg.Name, n.cfg.PeerAddress, n.cfg.WebURL) }
@@ -53,26 +49,6 @@ func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 		return cluster.NodeHostURI(clusterID, n.cfg.Name)
 	}
 	return cluster.NodeURI(clusterID, n.cfg.Name)
-}
-
-// canLimitHosts reports whether all members accept identity certificates that are limited to hosts.
-func canLimitHosts(s *fsm.State) bool { return s.Protocol() >= protocolHosts }
-
-// checkLimits refuses an externally issued certificate that older members would reject.
-func checkLimits(pic *x509.Certificate, members []fsm.Node) error {
-	if !identity.Limited(pic) {
-		return nil
-	}
-	var older []string
-	for _, n := range members {
-		if n.Protocol < protocolHosts {
-			older = append(older, n.Name)
-		}
-	}
-	if len(older) > 0 {
-		return fmt.Errorf("%s runs an older program, which refuses identity certificates for certain hosts: upgrade all nodes first", strings.Join(older, ", "))
-	}
-	return nil
 }
 
 // checkHosts refuses a member's request for hosts that the cluster has not recorded for it.

@@ -209,14 +209,3 @@ func testCertificatePackage(t *testing.T, a, b *Member, id string) {
 		return acts.IsRefusal(err) && strings.Contains(err.Error(), "nothing to send")
 	})
 }
-
-// TestCertificatesForAnOlderProgram: nobody carries a package to a node that cannot read it.
-func TestCertificatesForAnOlderProgram(t *testing.T) {
-	t.Parallel()
-	members := newCluster(t, 2, func(c *Config) { c.Protocol = 1 })
-	newSlot(t, members, "demo", fsm.Generated)
-	p, err := members[0].Sync.PlanCertificates("demo", []string{"node2"})
-	if err != nil || !strings.Contains(p.Receivers[0].Problem, "older program") {
-		t.Errorf("%+v, %v", p, err)
-	}
-}

@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -156,9 +154,6 @@ func (n *Node) accept(rec *identityRecord, a joinAnswer, request []byte) error {
 	}
 	if !bytes.Equal(r.RawSubjectPublicKeyInfo, pic.RawSubjectPublicKeyInfo) || pic.Subject.CommonName != n.cfg.Name {
 		return errors.New("the identity certificate that came back is for another node")
-	}
-	if err := checkLimits(pic, a.Members); err != nil { // the member that was asked may be an older one
-		return err
 	}
 	rec.Cluster, rec.ClusterName = a.Cluster.ID, a.Cluster.Name
 	rec.Owner, rec.Identity, rec.Members, rec.Generation = a.Cluster.Owner, a.Identity, a.Members, a.Cluster.Generation
@@ -359,9 +354,6 @@ func (dr *door) vouched(der []byte, r *x509.CertificateRequest) error {
 	}
 	if pic.Subject.CommonName != r.Subject.CommonName {
 		return fmt.Errorf("the identity certificate that the node brings is for %q, and it is %q", pic.Subject.CommonName, r.Subject.CommonName)
-	}
-	if err := checkLimits(pic, slices.Collect(maps.Values(dr.m.State().Nodes))); err != nil {
-		return err
 	}
 	return identity.CheckFor(pic, dr.m.Identity.Owner(), r.Subject.SerialNumber, r.PublicKey, dr.m.node.cfg.Now())
 }

@@ -103,7 +103,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 			o.Data = append(o.Data, hsm.Data{Application: some(), Label: some(), ObjectID: some(), Value: some(), Size: r.IntN(1 << 17)})
 		}
 
-		held := keyforms.Held(o, fsm.Protocol)
+		held := keyforms.Held(o)
 		found := func(yield func(fsm.Held) bool) {
 			for _, h := range held {
 				if !yield(h) {

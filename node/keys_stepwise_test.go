@@ -14,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/miekg/pkcs11"
 )
@@ -66,31 +65,16 @@ func TestChangeDuringExport(t *testing.T) {
 	p.expect(e)
 }
 
-// Package reconcile tests the rule itself. These scenes check it with real tokens, and the rule of clusters with an older node.
+// Package reconcile tests the rule itself. These scenes check it with real tokens.
 func TestNamesAndCertificatesFollow(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range []int{3, fsm.Protocol} {
-		t.Run(fmt.Sprint("protocol ", protocol), func(t *testing.T) {
-			t.Parallel()
-			p := newPrograms(t, 1, newCluster(t, 3, func(c *Config) { c.Protocol = protocol }))
-			p.scene("the ID changes object by object", p.idChangedObjectByObject)
-			p.scene("a certificate keeps later names", p.certificateKeepsLaterNames)
-			p.scene("a renewal and a rename", p.renewalAndRename)
-			p.scene("a replaced certificate stays gone", p.replacedCertificateStaysGone)
-			if protocol == 3 {
-				p.scene("many renewals", p.manyRenewals)
-			}
-
-			p.scene("an authority keeps names", p.authorityKeepsNames)
-			p.scene("an authority is removed on one node", p.authorityRemovedOnOneNode)
-			for _, m := range p.members {
-				await.Until(t, promptly, m.Name()+" deletes its records of followed changes", func() bool {
-					left, err := store.All[struct{}](m.node.store, store.Followed)
-					return err == nil && len(left) == 0
-				})
-			}
-		})
-	}
+	p := newPrograms(t, 1, newCluster(t, 3))
+	p.scene("the ID changes object by object", p.idChangedObjectByObject)
+	p.scene("a certificate keeps later names", p.certificateKeepsLaterNames)
+	p.scene("a renewal and a rename", p.renewalAndRename)
+	p.scene("a replaced certificate stays gone", p.replacedCertificateStaysGone)
+	p.scene("an authority keeps names", p.authorityKeepsNames)
+	p.scene("an authority is removed on one node", p.authorityRemovedOnOneNode)
 }
 
 // pkcs11-tool changes the ID of one object at a time, in any order.
@@ -188,19 +172,6 @@ func (p *programs) replacedCertificateStaysGone() {
 	p.synchronize(fsm.Automatic, "node1", "node3")
 	p.awaitLike(2, 0)
 	p.synchronize(fsm.Automatic, "node2", "node3")
-	p.expect(e)
-}
-
-// The cluster remembers 16 removed certificates of a key.
-func (p *programs) manyRenewals() {
-	e := p.newEntry("manyRenewals")
-	for range 8 {
-		p.expect(e)
-		p.removeCertificates(0, e)
-		for range 4 {
-			p.addCertificate(0, e)
-		}
-	}
 	p.expect(e)
 }
 

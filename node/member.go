@@ -525,13 +525,11 @@ func (m *Member) toldSelf(ctx context.Context, known fsm.Node) bool {
 	m.Identity.mu.Unlock()
 	want.Status, want.Joined, want.Identity = known.Status, known.Joined, known.Identity // kept by the cluster
 	want.ClientAddress = m.node.cfg.ClientAddress
-	m.State().Spare(&want)
-	whole := want.ClientAddress == m.node.cfg.ClientAddress // otherwise it is told when all nodes are upgraded
 	if equalNodes(want, known) {
-		return whole
+		return true
 	}
 	_, err := m.Cluster.Apply(ctx, &fsm.SetNode{Node: want}, m.self())
-	return err == nil && whole
+	return err == nil
 }
 
 func equalNodes(a, b fsm.Node) bool {

@@ -13,9 +13,6 @@ import (
 // A node that was away may have missed that another got a new identity key, and learns of it only from a node that it admits. So while it
 // sees no majority, it also admits a key for which the registered one has vouched, or whose certificate is later.
 
-// protocolLineage is the first protocol whose nodes read a lineage.
-const protocolLineage = 7
-
 // admits returns an error unless a certificate belongs to a member. It must be for the registered identity key, under any owner, or be a
 // later certificate for a key that may be new. That second case is for replaced machines and older versions, which have no lineage.
 func (m *Member) admits(name string, pic *x509.Certificate) error {

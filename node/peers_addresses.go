@@ -17,7 +17,7 @@ const (
 	addressParameter  = "address"
 )
 
-// called notes the caller of a health check. Older programs send no parameters.
+// called notes the caller of a health check.
 func (p *Peers) called(r *http.Request) {
 	instance := r.FormValue(instanceParameter)
 	address := r.FormValue(addressParameter)

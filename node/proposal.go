@@ -71,9 +71,6 @@ func (m *Member) doubtOfDomain(ctx context.Context, module string) string {
 	if len(s.Backup.KeyLock()) == 0 { // the domain key is kept for a restore, wrapped so that the recovery code opens it
 		return "it needs a recovery code first"
 	}
-	if s.Follows(&fsm.BeginAct{Domain: true}) != nil { // some member could not read such a command
-		return "some nodes must be upgraded first"
-	}
 
 	module = cmp.Or(module, cmp.Or(m.Node().Modules()...))
 	if !slices.ContainsFunc(m.Overview(ctx), func(v modules.View) bool {

@@ -5,8 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -49,9 +47,6 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 		if err := m.renewal.checkRenewed(pic, key.Public()); err != nil {
 			return acts.Refuse("%w", err)
 		}
-		if err := m.renewal.checkAbsent(ctx, pic); err != nil {
-			return err
-		}
 		m.node.cfg.Fault("rekey: certified")
 		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, actor); err != nil {
 			return err
@@ -59,29 +54,6 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 		m.node.cfg.Fault("rekey: registered")
 		return m.renewal.takeOver(ctx)
 	})
-}
-
-// checkAbsent refuses a certificate for a new key that a node which is away would not accept on its return. Older versions read no
-// lineage, and tell a new key only by its date.
-func (rn *renewal) checkAbsent(ctx context.Context, pic *x509.Certificate) error {
-	s := rn.m.State()
-	current, err := x509.ParseCertificate(s.Nodes[rn.m.Name()].Identity)
-	if err != nil || pic.NotBefore.After(current.NotBefore) {
-		return err
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		if name == rn.m.Name() || s.Nodes[name].Protocol >= protocolLineage {
-			continue
-		}
-		if _, err := rn.m.Peers.health(ctx, name); err != nil {
-			return acts.Refuse("node %s does not answer, and would refuse this certificate on its return, because it is not newer than the current one. "+
-				"Start %[1]s, or use a certificate whose validity begins after %s", name, current.NotBefore.UTC().Format(time.RFC3339))
-		}
-	}
-	return nil
 }
 
 // NewKeyRequest makes the identity key that is to replace the present one, unless it is there, and asks for a

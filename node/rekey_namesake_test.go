@@ -21,7 +21,7 @@ func TestEarlierNamesakeIsNotAdmitted(t *testing.T) {
 	earlier := func(serial string) *x509.Certificate {
 		key := need(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))(t)
 		request := need(identity.Request("node2", serial, key))(t)
-		der := need(owner.Identity.certify(owner.State(), request, identity.Created(registered).Add(-time.Minute)))(t)
+		der := need(owner.Identity.certify(request, identity.Created(registered).Add(-time.Minute)))(t)
 		return need(x509.ParseCertificate(der))(t)
 	}
 	sameToken := earlier(registered.Subject.SerialNumber)

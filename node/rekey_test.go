@@ -207,7 +207,7 @@ func approvedMeanwhile(t *testing.T, m, holder *Member) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := holder.Identity.certify(holder.State(), r.Raw, time.Now().Add(time.Minute))
+	der, err := holder.Identity.certify(r.Raw, time.Now().Add(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -345,7 +345,7 @@ func TestKeysReplacedWithEarlierCertificates(t *testing.T) {
 	replace := func(m *Member) {
 		nodetest.Eventually(t, "a quorum", func() bool { return m.Cluster.Status().Quorum })
 		r := need(m.NewKeyRequest(t.Context(), console))(t)
-		der := need(owner.Identity.certify(owner.State(), r.Raw, identity.Created(m.Identity.pic).Add(-time.Minute)))(t)
+		der := need(owner.Identity.certify(r.Raw, identity.Created(m.Identity.pic).Add(-time.Minute)))(t)
 		if err := m.ReplaceIdentityKey(t.Context(), console, need(x509.ParseCertificate(der))(t)); err != nil {
 			t.Fatal(err)
 		}
@@ -369,49 +369,6 @@ func TestKeysReplacedWithEarlierCertificates(t *testing.T) {
 	if back.admits("node2", replaced) == nil {
 		t.Error("node3 admits a key that was replaced")
 	}
-}
-
-// In a cluster of an older version, a node that was away needs a later certificate, and certificates count in seconds.
-func TestKeysReplacedAtOnce(t *testing.T) {
-	t.Parallel()
-	clock := &wrongClock{}
-	members := newCluster(t, 3, func(c *Config) {
-		c.Protocol = protocolLineage - 1
-		c.ClockLimit = 2 * time.Minute
-		if c.Name == "node1" {
-			c.Now = clock.now
-		}
-	})
-	owner, cfg := members[0], members[2].node.cfg
-	members[2].node.Close()
-	for _, m := range members[:2] {
-		nodetest.Eventually(t, "a quorum of two", func() bool { return m.Cluster.Status().Quorum })
-		created := identity.Created(m.Identity.pic)
-		r, err := m.NewKeyRequest(t.Context(), console)
-		if err != nil {
-			t.Fatal(err)
-		}
-		der, err := owner.Identity.certify(owner.State(), r.Raw, created)
-		if err != nil {
-			t.Fatal(err)
-		}
-		brought, err := x509.ParseCertificate(der)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := m.ReplaceIdentityKey(t.Context(), console, brought); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "Start node3, or use a certificate") {
-			t.Fatalf("a certificate that is as old as the current one: %v", err)
-		}
-		clock.set(time.Until(created)) // as if the node had joined in this second
-		if err := m.ReplaceIdentityKey(t.Context(), console, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
-	back, err := open(t, cfg).Member()
-	if err != nil {
-		t.Fatal(err)
-	}
-	nodetest.Eventually(t, "node3 hears the others", func() bool { return back.Peers.Seen("node1").Answers && back.Peers.Seen("node2").Answers })
 }
 
 // awayAtTheEnd stops a node when the next owner has certified it, and lets the others end the change without it. It

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -117,11 +116,7 @@ func (rn *renewal) request(key crypto.Signer) (*x509.CertificateRequest, error) 
 	rn.m.Identity.mu.Lock()
 	serial := rn.m.Identity.rec.Serial
 	rn.m.Identity.mu.Unlock()
-	var hosts []string
-	if canLimitHosts(rn.m.State()) {
-		hosts = rn.m.node.hosts()
-	}
-	der, err := identity.NodeRequest(rn.m.Name(), serial, key, hosts)
+	der, err := identity.NodeRequest(rn.m.Name(), serial, key, rn.m.node.hosts())
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +129,6 @@ func (rn *renewal) checkRenewed(pic *x509.Certificate, key crypto.PublicKey) err
 	serial, present := rn.m.Identity.rec.Serial, rn.m.Identity.pic
 	rn.m.Identity.mu.Unlock()
 	if err := identity.CheckFor(pic, identity.OwnerOf(pic, rn.m.Identity.Owners()), serial, key, rn.m.node.cfg.Now()); err != nil {
-		return err
-	}
-	if err := checkLimits(pic, slices.Collect(maps.Values(rn.m.State().Nodes))); err != nil {
 		return err
 	}
 	same := identity.SameKey(pic.PublicKey, present.PublicKey) && bytes.Equal(pic.AuthorityKeyId, present.AuthorityKeyId) &&
@@ -205,7 +197,7 @@ func (rn *renewal) recertify(ctx context.Context, name string, request []byte) (
 	if err := checkHosts(s.Nodes[name], r); err != nil {
 		return nil, err
 	}
-	return rn.m.Identity.certify(s, request, rn.m.node.cfg.Now())
+	return rn.m.Identity.certify(request, rn.m.node.cfg.Now())
 }
 
 // awaitLaterSecond waits until a new certificate for n would be later than one that was created just now. Certificates count in

@@ -131,7 +131,7 @@ func (rn *renewal) askRevival(ctx context.Context, key crypto.Signer) (*x509.Cer
 
 	s := rn.m.State()
 	if rn.m.Identity.HoldsOwner() {
-		der, err := rn.m.Identity.certify(s, r.Raw, rn.m.node.cfg.Now())
+		der, err := rn.m.Identity.certify(r.Raw, rn.m.node.cfg.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -188,5 +188,5 @@ func (rn *renewal) certifyInvalid(request []byte) ([]byte, error) {
 	if err := checkHosts(n, r); err != nil {
 		return nil, err
 	}
-	return rn.m.Identity.certify(s, request, rn.m.node.cfg.Now())
+	return rn.m.Identity.certify(request, rn.m.node.cfg.Now())
 }

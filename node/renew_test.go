@@ -97,14 +97,14 @@ func TestRenewIdentity(t *testing.T) {
 }
 
 func renewBrought(t *testing.T, a, b *Member, r *x509.CertificateRequest, uses func(*Member, []byte)) {
-	_, refusal := b.Identity.certify(b.State(), r.Raw, time.Now())
+	_, refusal := b.Identity.certify(r.Raw, time.Now())
 	if refusal == nil || !strings.Contains(refusal.Error(), "does not have the owner key") {
 		t.Errorf("a node without the owner key answers %v", refusal)
 	}
 
 	made := func(r *x509.CertificateRequest) *x509.Certificate {
 		t.Helper()
-		der, err := a.Identity.certify(a.State(), r.Raw, time.Now().Add(time.Minute))
+		der, err := a.Identity.certify(r.Raw, time.Now().Add(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +147,7 @@ func renewBrought(t *testing.T, a, b *Member, r *x509.CertificateRequest, uses f
 	}
 	uses(b, good.Raw)
 	// Others have approved it meanwhile: the cluster has it before the node.
-	der, err := a.Identity.certify(a.State(), r.Raw, time.Now().Add(2*time.Minute))
+	der, err := a.Identity.certify(r.Raw, time.Now().Add(2*time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

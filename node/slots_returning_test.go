@@ -151,37 +151,6 @@ func TestTakeBackInManualMode(t *testing.T) {
 	}
 }
 
-// While a member is too old to remember tokens, the node refuses another mode. Generated mode stays possible, whatever the policies and
-// the other nodes say.
-func TestTakeBackDuringUpgrade(t *testing.T) {
-	t.Parallel()
-	members := newCluster(t, 2, func(c *Config) { c.Protocol = 3 })
-	d := newDesk(t, members[0])
-	newSlot(t, members[:1], "ca", fsm.Generated)
-	newSlot(t, members[1:], "ca", fsm.Manual)
-	nodetest.CatchUp(t, members[1], d.m)
-	l := d.remove(d.carl, "ca")
-	if l.Memory() != "" {
-		t.Errorf("nothing is remembered, but people read: %s", l.Memory())
-	}
-
-	refused := func(actor fsm.Actor) {
-		t.Helper()
-		if err := d.create(actor, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
-			!strings.Contains(err.Error(), "in generated mode") {
-			t.Fatalf("manual mode for %s: %v", actor, err)
-		}
-	}
-
-	refused(d.carl)
-	d.policy("slot.set-mode")
-	refused(console)
-	back := slots.NewSlot{Label: "ca", Mode: d.m.Slots.Return(t.Context(), slots.NewSlot{Label: "ca"}).Mode, OpenAlone: true}
-	d.approve(d.create(d.carl, back))
-	d.must(d.create(d.carl, back))
-	d.seated("ca", l.Serial, fsm.Generated)
-}
-
 // A token whose code people had opens unattended only with the approval of a security officer. The mode that it had needs none.
 func TestTakeOverInAnotherMode(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,7 @@ import (
 func oneLoginPages(v *situation.Situation, text string) []base.Page {
 	all := forwardpages.ResultsView{Run: forward.Run{Time: v.Now}, Done: 1, Unchanged: 1, Asked: true, Approved: "/new-slot", Again: "/new-slot"}
 	for _, o := range []forward.Outcome{
-		forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown,
+		forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Skipped, forward.Unknown,
 	} {
 		all.Rows = append(all.Rows, forwardpages.NewResultRow(v,
 			forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))

@@ -120,12 +120,10 @@ func TestOverview(t *testing.T) {
 		"the expiry of a certificate is not known": {func(v *situation.Situation) { v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "Slot01"}} },
 			"warn: " + healthy + " Something else needs attention.", "ok ok ok ok", "ok ok ok", []string{"certificate_expiry_unknown"}},
 		"an older node": {func(v *situation.Situation) {
-			pagetest.ChangeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
 			older := v.State.Nodes["node3"]
-			older.Protocol = 3 // reports neither problems nor the contents of backups
+			older.Protocol--
 			v.State.Nodes["node3"] = older
-		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn",
-			[]string{"upgrade_unfinished > backups_unknown"}},
+		}, "warn: " + healthy + " Something else needs attention.", "warn ok ok ok", "ok ok warn", []string{"upgrade_unfinished"}},
 	} {
 		v := pagetest.PlainSituation(3, 2, 4)
 		c.change(v)

@@ -53,10 +53,8 @@ func relay(c *call) error {
 		return relayError(node, err)
 	case file != nil:
 		return relayError(node, errors.Join(forward.ErrLost, file.Close()))
-	case answer.Uncertain:
+	case answer.Uncertain, answer.JSON == nil:
 		return relayError(node, forward.ErrLost)
-	case answer.JSON == nil: // its pages have answered
-		return relayError(node, forward.ErrOlder)
 	case answer.Status == http.StatusNoContent:
 		return c.http.NoContent(answer.Status)
 	case answer.Status != http.StatusOK && answer.Status != http.StatusAccepted && (answer.Status < 400 || answer.Status > 599):
@@ -70,8 +68,6 @@ func relayError(node string, err error) error {
 	switch {
 	case errors.Is(err, forward.ErrOffline):
 		return httperr.New(http.StatusServiceUnavailable, api.Offline, "%s is offline, so nothing was done there: try again when it is back", node)
-	case errors.Is(err, forward.ErrOlder):
-		return httperr.New(http.StatusConflict, api.Upgrade, "%s runs an older version, so nothing was done there: upgrade it, or run this on that node", node)
 	case errors.Is(err, forward.ErrLost):
 		return httperr.New(http.StatusServiceUnavailable, api.Uncertain, "the answer of %s was lost: check before you repeat the action", node)
 	}

@@ -14,46 +14,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
-// oneLogin uses the console of the first node, which is newer, for the second. A program before protocol 4 takes no forwarded
-// requests: the console says so, and nothing is done there. Once upgraded it takes them, although the third node is still older.
-func (u *upgrade) oneLogin() {
-	v := u.administrator()
-	older := u.Nodes[1]
-	shows := func(resp *http.Response, wants ...string) {
-		u.t.Helper()
-		text := v.read(resp)
-		for _, want := range wants {
-			if !strings.Contains(text, want) {
-				u.t.Errorf("no %q in %s", want, text)
-			}
-		}
-	}
-
-	create := func(nodes ...string) *http.Response {
-		fields := []string{"label", "Everywhere", "mode", fsm.Generated}
-		for _, name := range nodes {
-			fields = append(fields, "on", name)
-		}
-		return v.do(http.MethodGet, v.post(http.StatusSeeOther, "/new-slot", fields...).Header.Get("Location"), nil)
-	}
-
-	shows(v.do(http.MethodGet, "/on/"+older.Name+"/hsm", nil), "runs an older version", older.Config.WebConf.URL)
-	shows(v.post(http.StatusConflict, "/on/"+older.Name+"/slots/"+demoCA+"/deactivate"), "nothing was done")
-	shows(create(u.Nodes[0].Name, older.Name), "Done on 1 of 2 nodes", "Older version")
-	if out := u.must(1, "", "audit", "--node", older.Name, "--who", "alice", "-o", "json"); strings.Contains(out, "alice") {
-		u.t.Errorf("the older node has acted:\n%s", out)
-	}
-
-	u.replace(1, u.newer)
-	u.works("with two newer nodes")
-	shows(create(older.Name), "is ready on "+older.Name)
-	u.works("after a forwarded form")
-	if out := u.must(2, "", "audit", "--action", fsm.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
-		u.t.Errorf("the older node's audit log does not show the forwarded form:\n%s", out)
-	}
-	u.replace(1, u.older)
-}
-
 // forwards has the first node, which is newer, forward a form to the second, whose older program takes such requests.
 func (u *upgrade) forwards() {
 	v := u.administrator()

@@ -53,7 +53,7 @@ func serveOlder(protocol, conf string) error {
 }
 
 // TestUpgrade follows docs/guides/upgrade.md, while programs create keys and people change things. The older program is this
-// one in each released protocol. With a real older one, as "make upgrade-test" has it, more is tried: what takes
+// one in the protocol of 1.2.0. With a real older one, as "make upgrade-test" has it, more is tried: what takes
 // long, and what package cluster tests in virtual time.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
@@ -61,12 +61,7 @@ func TestUpgrade(t *testing.T) {
 		newUpgrade(t, program{old, "serve", "--config"}).test(true)
 		return
 	}
-	for protocol := 2; protocol < fsm.Protocol; protocol++ {
-		t.Run(fmt.Sprint("from protocol ", protocol), func(t *testing.T) {
-			t.Parallel()
-			newUpgrade(t, program{os.Args[0], "serve-older", strconv.Itoa(protocol)}).test(false)
-		})
-	}
+	newUpgrade(t, program{os.Args[0], "serve-older", "7"}).test(false)
 }
 
 func (u *upgrade) test(long bool) {
@@ -75,31 +70,15 @@ func (u *upgrade) test(long bool) {
 	if dir := os.Getenv("KEYFERRY_OLD_CLIENT"); long && dir != "" {
 		u.enrollClients(dir)
 	}
-	from := u.stopped(0).Protocol()
 	u.replace(0, u.newer)
 	u.works("with one newer node")
-	slotReturns := func() {}
-	if from >= 5 {
-		slotReturns = u.removeSlot()
-	}
-	if from >= 3 { // names follow, and there are backups
-		u.follows("with one newer node", 0, 1)
-		u.follows("with one newer node", 1, 0)
-		u.backsUp()
-	} else {
-		u.renewEverywhere(0)
-		u.renewEverywhere(1)
-		u.refused()
-	}
+	slotReturns := u.removeSlot()
+	u.follows("with one newer node", 0, 1)
+	u.follows("with one newer node", 1, 0)
+	u.backsUp()
 	u.must(0, "", "cluster", "compare")
-	var registerCard func()
-	if long && from < 4 {
-		u.oneLogin()
-		registerCard = u.cardWaits()
-	} else if long {
-		u.forwards()
-	}
 	if long {
+		u.forwards()
 		u.lead(0)
 		u.works("led by the newer program")
 		u.behind(2)
@@ -116,10 +95,7 @@ func (u *upgrade) test(long bool) {
 	slotReturns()
 	u.follows("on the newer program", 2, 0)
 	u.must(0, "", "cluster", "compare")
-	u.must(0, "", "slots", "policy", demoCA, "--data", "on")
-	if registerCard != nil {
-		registerCard()
-	}
+	u.must(0, "", "slots", "sync", demoCA, "--data", "on")
 	u.noAlerts()
 	if got := u.stopped(0).Protocol(); got != fsm.Protocol {
 		u.t.Fatalf("the upgraded cluster speaks protocol %d", got)
@@ -259,7 +235,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 		u.must(2, "", "slots", "create", "safe", "--send-keys")
 		u.done(u.Nodes[1].Await(u.t.Context(), "the key of the removed slot is on both tokens", func() (bool, error) {
 			var keys []coverage.KeyCoverage
-			err := json.Unmarshal([]byte(u.must(1, "", "coverage", "-o", "json")), &keys)
+			err := json.Unmarshal([]byte(u.must(1, "", "keys", "list", "-o", "json")), &keys)
 			return slices.ContainsFunc(keys, func(k coverage.KeyCoverage) bool {
 				return k.Key.Label == "stored" && k.Nodes["node2"] == coverage.Present
 			}), err
@@ -270,7 +246,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 // noAlerts checks that no node took a command of another version for a forged one.
 func (u *upgrade) noAlerts() {
 	u.t.Helper()
-	if out := u.must(0, "", "audit", "--act", fsm.NoteForged, "-o", "json"); strings.Contains(out, fsm.NoteForged) {
+	if out := u.must(0, "", "audit", "--action", fsm.NoteForged, "-o", "json"); strings.Contains(out, fsm.NoteForged) {
 		u.t.Errorf("the audit log has alerts:\n%s", out)
 	}
 }
@@ -280,7 +256,7 @@ func (u *upgrade) missing(i int) string {
 	var keys []coverage.KeyCoverage
 	var apps []json.RawMessage
 	var trails [2][]fsm.Entry
-	for out, question := range map[any][]string{&keys: {"coverage"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
+	for out, question := range map[any][]string{&keys: {"keys", "list"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
 		u.done(json.Unmarshal([]byte(u.must(i, "", append(question, "-o", "json")...)), out))
 	}
 	u.done(json.Unmarshal([]byte(u.must((i+1)%len(u.Nodes), "", "audit", "--limit", "1", "-o", "json")), &trails[1]))
@@ -335,15 +311,6 @@ func (u *upgrade) behind(i int) {
 	u.openSlots(u.Nodes[i])
 	if snapshots(u.Nodes[i]) == 0 {
 		u.t.Errorf("%s came back without a snapshot", u.Nodes[i].Name)
-	}
-}
-
-// refused wants what the older program does not know to be refused, with the name of a node that runs it.
-func (u *upgrade) refused() {
-	u.t.Helper()
-	_, err := commandLine(u.Nodes[0].Config.Socket, "", "keys", "accept", demoCA, u.keys[0], "--reason", "a test")
-	if err == nil || !strings.Contains(err.Error(), `node "node2" runs an older program`) {
-		u.t.Errorf("what an older program does not know: %v", err)
 	}
 }
 

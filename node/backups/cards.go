@@ -106,7 +106,6 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	if err != nil {
 		return err
 	}
-	s.Spare(cmd)
 	return b.h.Apply(ctx, cmd, actor)
 }
 

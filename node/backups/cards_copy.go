@@ -241,7 +241,6 @@ func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) 
 		}
 	}
 
-	s.Spare(cmd)
 	return spare, b.h.Apply(ctx, cmd, actor)
 }
 

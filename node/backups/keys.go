@@ -247,7 +247,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 			continue
 		}
 
-		why := keyforms.ObstacleIn(k, b.h.State().Protocol())
+		why := keyforms.Obstacle(k)
 		if _, ordered := b.h.State().Destruction(b.slot, fp); ordered {
 			why = coverage.ObstacleDestroyed
 		}
@@ -268,7 +268,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		chosen = append(chosen, k)
 	}
 
-	shelf := keyforms.NewShelf(objects, b.h.State().Protocol())
+	shelf := keyforms.NewShelf(objects)
 	for len(chosen) > 0 {
 		some := chosen[:shelf.Fitting(chosen[:min(len(chosen), keysync.MaxPackaged)])]
 		chosen = chosen[len(some):]

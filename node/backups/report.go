@@ -13,9 +13,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// protocolRuns is the first protocol in which nodes report their backups.
-const protocolRuns = 3
-
 // Runs returns the result of the last backup at each destination of this node.
 func (b *Backups) Runs() []fsm.BackupRun {
 	s := b.h.State()
@@ -53,7 +50,7 @@ func (b *Backups) report(ctx context.Context) {
 	b.reporting.Lock()
 	defer b.reporting.Unlock()
 	s := b.h.State()
-	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
+	if _, member := s.Nodes[b.h.Name()]; !member || !b.h.Cluster.Status().Quorum {
 		return
 	}
 	for _, cmd := range b.pendingReports(s) {
@@ -73,23 +70,17 @@ func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 		reports = append(reports, report)
 	}
 
-	if s.Protocol() >= catalog.Protocol {
-		verified := b.verified()
-		slots := slices.Collect(maps.Keys(s.Slots))
-		for _, reported := range s.Backup.Keys {
-			if _, exists := s.Slots[reported.Slot]; reported.Node == me && !exists {
-				slots = append(slots, reported.Slot)
-			}
-		}
-		for _, slot := range slots {
-			if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
-				reports = append(reports, &fsm.ReportBackedUp{Slot: slot, Files: files})
-			}
+	verified := b.verified()
+	slots := slices.Collect(maps.Keys(s.Slots))
+	for _, reported := range s.Backup.Keys {
+		if _, exists := s.Slots[reported.Slot]; reported.Node == me && !exists {
+			slots = append(slots, reported.Slot)
 		}
 	}
-
-	for i := range runs {
-		s.Spare(&runs[i])
+	for _, slot := range slots {
+		if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
+			reports = append(reports, &fsm.ReportBackedUp{Slot: slot, Files: files})
+		}
 	}
 
 	if s.Backup.Code.Digest() == "" && b.all()[0].builtIn {

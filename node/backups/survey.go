@@ -206,7 +206,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 	slices.SortFunc(files, newestFirst)
 
 	if _, near := t.directory(); !near {
-		if len(catalog.Of(catalog.WithoutCarried(s)).With(catalog.Missing, catalog.Local, catalog.Unknown)) == 0 {
+		if len(catalog.Of(catalog.WithoutCarried(s)).With(catalog.Missing, catalog.Local)) == 0 {
 			return nil
 		}
 		files = files[:min(len(files), maxAdopted)]

@@ -13,17 +13,15 @@ func TestRemovalFromALookalike(t *testing.T) {
 		name     string
 		serial   string // of node2
 		software bool
-		protocol int
 		usable   bool
 	}{
-		{"one serial number", "7", false, fsm.Protocol, false},
-		{"another serial number", "8", false, fsm.Protocol, true},
-		{"files on each node", "7", true, fsm.Protocol, true},
-		{"among nodes that decide otherwise", "7", false, 6, true},
+		{"one serial number", "7", false, false},
+		{"another serial number", "8", false, true},
+		{"files on each node", "7", true, true},
 	} {
 		s := clustered(fsm.ByHand, map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}}, "7", c.serial, "9")
 		for name, node := range s.Nodes {
-			node.Protocol = c.protocol
+			node.Protocol = fsm.Protocol
 			s.Nodes[name] = node
 			seat := s.Slots["ca"].Seats[name]
 			seat.Software = c.software

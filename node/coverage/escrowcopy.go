@@ -40,10 +40,9 @@ func EscrowCopyOf(s *fsm.State, fingerprint string) EscrowCopy {
 	return c
 }
 
-// InEscrowSince returns when a key was escrowed; zero unless its copy is verified. A cluster with older programs verifies no copies,
-// and answers as those do.
+// InEscrowSince returns when a key was escrowed; zero unless its copy is verified.
 func InEscrowSince(s *fsm.State, fingerprint string) time.Time {
-	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < fsm.ProtocolVerified || s.EscrowVerdict(e).Good() {
+	if e := s.Escrow.Keys[fingerprint]; s.EscrowVerdict(e).Good() {
 		return e.Time
 	}
 	return time.Time{}
@@ -97,10 +96,7 @@ func verifierNeeded(s *fsm.State, e fsm.Escrowed) string {
 		needs += " and has passed the self-test for " + e.Type
 	}
 
-	switch {
-	case s.Protocol() < fsm.ProtocolVerified:
-		return "all nodes must be upgraded"
-	case len(nodes) == 0:
+	if len(nodes) == 0 {
 		return fmt.Sprintf("the master escrow key %s must get to another node, whose HSM supports %s", master.Label, needs)
 	}
 	return fmt.Sprintf("%s must be online, with slot %s active", strings.Join(nodes, " or "), master.Slot)

@@ -28,8 +28,6 @@ func CannotReceive(s *fsm.State, slot, node, typ string) string {
 		return OutsideDomain(slot, node)
 	case !pubkey.IsMLDSA(typ) || slices.Contains(strings.Fields(seat.MLDSA), typ):
 		return ""
-	case s.Protocol() < fsm.ProtocolMLDSA:
-		return ObstacleWords(ObstacleUpgrade)
 	case seat.Opens == Untested:
 		return fmt.Sprintf("the HSM of %s is being tested", node)
 	}
@@ -37,12 +35,12 @@ func CannotReceive(s *fsm.State, slot, node, typ string) string {
 }
 
 // Unable reports whether a node is sent no key of a type for as long as it has its HSM.
-// It is false while the cause may be another one: the token has no key to receive with or is not tested yet, or older programs run. It is also
-// false if the HSMs copy keys themselves.
+// It is false while the cause may be another one: the token has no key to receive with or is not tested yet. It is also false if the
+// HSMs copy keys themselves.
 func Unable(s *fsm.State, slot, node, typ string) bool {
 	seat, seated := s.Slots[slot].Seats[node]
 	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != fsm.ByDevice &&
-		s.Protocol() >= fsm.ProtocolMLDSA && !slices.Contains(strings.Fields(seat.MLDSA), typ)
+		!slices.Contains(strings.Fields(seat.MLDSA), typ)
 }
 
 // notSent is CannotReceive with the remedy that the slot's policy offers.

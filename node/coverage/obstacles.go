@@ -12,8 +12,7 @@ import (
 )
 
 // An obstacle keeps a key on its token. fsm.Held stores it as a code, optionally followed by a colon and a value; decisions
-// use only the code. Until all members speak ProtocolObstacles, a node reports the sentence that older programs know, which
-// they match by prefix in two cases. States keep such sentences, so ObstacleCode reads both forms.
+// use only the code. A report from before protocol 3 has a sentence instead, so ObstacleCode reads both forms.
 const (
 	ObstacleExtractable  = "not-extractable"
 	ObstaclePublic       = "no-public-key"
@@ -33,14 +32,12 @@ const (
 	obstacleCertificates = fsm.ObstacleCertificates // value: how many it has
 )
 
-const ProtocolObstacles = 3
-
 // An obstacleText describes an obstacle to users, with the remedy if there is one.
 type obstacleText struct {
 	text      string
 	more      string // details or a remedy, shown after text and a colon; only this part may name a key
 	legacy    string // the sentence of protocol 2
-	permanent bool   // the obstacle never ends; others end with an upgrade, or with a change on the token
+	permanent bool   // the obstacle never ends; others end with a change on the token
 }
 
 var obstacles = map[string]obstacleText{
@@ -68,7 +65,7 @@ var obstacles = map[string]obstacleText{
 			"which a copy would not have: it would give out elsewhere what it guards here"},
 	ObstacleCurve: {permanent: true, text: "Keyferry does not know its elliptic curve", legacy: "it is on a curve that Keyferry does not know"},
 	ObstacleUpgrade: {
-		text: "older programs cannot import such a key", more: "it is copied as soon as all nodes are upgraded",
+		text: "an earlier version could not copy such a key", more: "activate the slot, so that the node lists its keys again",
 		legacy: "older programs cannot import such a key: it travels as soon as all nodes are upgraded"},
 	ObstacleTrusted: {permanent: true,
 		text:   "only keys that the security officer of the HSM has marked as trusted may wrap it (CKA_WRAP_WITH_TRUSTED)",
@@ -141,15 +138,6 @@ func ObstacleWords(s string) string {
 func ObstacleSummary(s string) string {
 	code, value := readObstacle(s)
 	return cmp.Or(withValue(obstacles[code].text, code, value), s)
-}
-
-// ObstacleBefore returns the sentence of protocol 2 for an obstacle.
-func ObstacleBefore(s string) string {
-	code, value := readObstacle(s)
-	if obstacles[code].legacy == "" {
-		return s
-	}
-	return withValue(obstacles[code].legacy, code, value)
 }
 
 var doubtPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)

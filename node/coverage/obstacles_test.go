@@ -7,8 +7,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// TestObstacles: a reader decides by the code, and words it; and understands what programs before have written, as these
-// understand what they are told.
+// TestObstacles: a reader decides by the code, and words it. It also understands the sentences that earlier versions have stored.
 func TestObstacles(t *testing.T) {
 	for code, before := range map[string]string{ // of d1c7674
 		"not-extractable": "not extractable: it was made so that it can never leave this token. " +
@@ -25,9 +24,6 @@ func TestObstacles(t *testing.T) {
 		want, value := readObstacle(code)
 		if got, of := readObstacle(before); got != want || of != value || !strings.HasPrefix(code, want) {
 			t.Errorf("%q is read as %q and %q", before, got, of)
-		}
-		if got := ObstacleBefore(code); got != before {
-			t.Errorf("programs before are told %q, and should be %q", got, before)
 		}
 		if ObstacleWords(code) != ObstacleWords(before) || isPermanent(code) != isPermanent(before) {
 			t.Errorf("%q is %q, and %q is %q", code, ObstacleWords(code), before, ObstacleWords(before))
@@ -57,7 +53,7 @@ func TestObstacles(t *testing.T) {
 	}
 
 	for _, s := range []string{"", "what a later program says: 5"} {
-		if ObstacleWords(s) != s || ObstacleBefore(s) != s || ObstacleCode(s) != "" {
+		if ObstacleWords(s) != s || ObstacleCode(s) != "" {
 			t.Errorf("%q is said as %q", s, ObstacleWords(s))
 		}
 	}

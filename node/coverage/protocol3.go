@@ -8,8 +8,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
-// This file compares copies that have no entry, which is the versioned list of a key's names and objects. Nodes report none while some node
-// still speaks protocol 3. The last change to a key then counts as a whole. Package reconcile compares copies with entries.
+// This file compares copies that have no entry, which is the versioned list of a key's names and objects. A copy has none if its slot has
+// stayed closed since protocol 3. The last change to a key then counts as a whole. Package reconcile compares copies with entries.
 
 // Removals are the certificates of one key that were removed on some node, by digest. Each has the time of the last change to
 // the key on that node, or zero if other nodes do not follow the removal.

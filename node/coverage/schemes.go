@@ -12,7 +12,7 @@ import (
 )
 
 // HSMs wrap keys in different ways (hsm.Schemes). A seat reports the schemes that its token can use, and the source takes the
-// first that both support. An empty value means ECDH alone, which older programs also use.
+// first that both support. An empty value means ECDH alone.
 
 // Values that a seat reports in place of schemes.
 const (
@@ -102,14 +102,10 @@ func Schemes(ofSeat string) []string {
 // ForBackups reports whether the token of a seat can wrap keys for backups and escrow. One that is not tested yet may try.
 func ForBackups(seat fsm.Seat) bool { return seat.Sends != noScheme }
 
-// ProtocolRelay is the first protocol of programs that back up keys which their HSM wraps only by RSA.
-const ProtocolRelay = 4
-
-// BacksUp reports whether a node can put the keys of a slot into its backups. Older programs need ECDH for that.
+// BacksUp reports whether a node can put the keys of a slot into its backups.
 func BacksUp(s *fsm.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
-	return BackupUnder(s.Slots[slot], node).ID != "" ||
-		(ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(splitSchemes(seat.Sends), hsm.Scheme)))
+	return BackupUnder(s.Slots[slot], node).ID != "" || ForBackups(seat)
 }
 
 // schemeNames are the display names of the schemes.

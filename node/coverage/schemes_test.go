@@ -56,13 +56,10 @@ func TestSchemes(t *testing.T) {
 		}
 	}
 
-	const never = fsm.Protocol + 1
-	for node, since := range map[string]int{"soft": 3, "older": 3, "both": 3, "cloud": 4, "small": 4, "card": never, "testing": 3} {
-		for protocol := 3; protocol <= fsm.Protocol; protocol++ {
-			s := &fsm.State{Slots: map[string]fsm.Slot{"pki": slot}, Nodes: map[string]fsm.Node{node: {Protocol: protocol}}}
-			if got := BacksUp(s, "pki", node); got != (protocol >= since) {
-				t.Errorf("%s backs up keys with protocol %d: %v", node, protocol, got)
-			}
+	s := &fsm.State{Slots: map[string]fsm.Slot{"pki": slot}}
+	for node, want := range map[string]bool{"soft": true, "older": true, "both": true, "cloud": true, "small": true, "card": false, "testing": true} {
+		if got := BacksUp(s, "pki", node); got != want {
+			t.Errorf("%s backs up keys: %v", node, got)
 		}
 	}
 

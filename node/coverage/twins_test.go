@@ -20,7 +20,7 @@ func TestUnkept(t *testing.T) {
 		Sensitive: true, Extractable: true, Start: date, Subject: []byte{0x30, 0}, Mechanisms: []uint32{0x1041},
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: []byte{1}, Label: "ca"}}
 	held := func(k hsm.Key, u hsm.Unkept) fsm.Held {
-		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u}, fsm.Protocol)[keyforms.Fingerprint(k)]
+		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u})[keyforms.Fingerprint(k)]
 	}
 
 	first := coverage.KeyCopy{Node: "node1", Held: held(promised, hsm.Unkept{})}
@@ -109,7 +109,7 @@ func TestUnkeptByModules(t *testing.T) {
 			t.Fatal(err)
 		}
 		fp := keyforms.Fingerprint(key)
-		lost, never := coverage.Unkept(keyforms.Held(hsm.Objects{Keys: []hsm.Key{key}}, fsm.Protocol)[fp], keyforms.Held(o, fsm.Protocol)[fp])
+		lost, never := coverage.Unkept(keyforms.Held(hsm.Objects{Keys: []hsm.Key{key}})[fp], keyforms.Held(o)[fp])
 		if got := strings.Join(never, ", "); len(lost) > 0 || got != c.never {
 			t.Errorf("%s lost %q, and never keeps %q; want %q", c.cfg.Name, lost, got, c.never)
 		}

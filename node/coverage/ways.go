@@ -137,11 +137,6 @@ type wayfinder struct {
 	now      time.Time
 }
 
-// ProtocolCertificates is the first protocol of programs that take packages of certificates alone.
-const ProtocolCertificates = 2
-
-const NeedsCertificates = "it runs an older program, which cannot import certificates without their key: upgrade it first"
-
 // MaxWaiting limits the packages in transit to one node. Without it, each key that is created while a node is offline would
 // be a package. The cluster would forget the oldest of them, and their keys would be sent again.
 const MaxWaiting = 20
@@ -304,8 +299,6 @@ func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 		return WayWaits, fmt.Sprintf("%s: %s", node, seat.Reason)
 	case !has && CannotReceive(w.s, w.slot.Label, node, h.Type) != "":
 		return WayBlocked, notSent(w.s, w.slot.Label, node, h.Type)
-	case has && w.s.Nodes[node].Protocol < ProtocolCertificates:
-		return WayWaits, fmt.Sprintf("%s: %s", node, NeedsCertificates)
 	case inv.Reported.IsZero():
 		return WayWaits, fmt.Sprintf("%s has not listed its keys yet", node)
 	case !w.policy.ByItself() && has:

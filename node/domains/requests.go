@@ -99,9 +99,6 @@ func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q R
 	act.Object = "slot/" + label
 	begin := act.Begin("")
 	begin.Domain = true
-	if s.Follows(begin) != nil { // a record without the field would pass for another act
-		return step{}, nil, s.Follows(begin)
-	}
 	return chosen, begin, c.h.Acts.AskFor(ctx, c.actor, begin)
 }
 

@@ -118,9 +118,6 @@ func (c ceremony) chooseSpare(ctx context.Context, s *fsm.State, token *hsm.Toke
 			"If the recovery code or a required smart card is then lost, the private keys of slot "+label+" cannot reach a new backup or token")
 	}
 
-	if err := s.Follows(&fsm.SetDomain{Sealed: fsm.SealedDomain{Spare: fsm.SpareSeal{Set: c.h.Now()}}}); err != nil {
-		return step{}, err
-	}
 	return step{do: ceremony.addSpare, opened: true, vouches: true}, nil
 }
 

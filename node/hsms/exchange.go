@@ -177,7 +177,7 @@ func (o *HSMs) fetch(ctx context.Context, due func(node string) bool, path strin
 			defer func() { <-places }()
 			var r Report
 			err := o.others.Get(ctx, node, path, func(from io.Reader) error { return json.NewDecoder(io.LimitReader(from, maxReport)).Decode(&r) })
-			if err != nil { // older programs lack the route
+			if err != nil {
 				o.h.Log.Debug("a node does not tell about its HSMs", "node", node, "error", err)
 				return
 			}

@@ -142,7 +142,7 @@ func list(s *fsm.State, reports map[string]Report, answers func(node string) boo
 				continue
 			}
 
-			// A working token may be missing from the report: it is newer, or the node runs an older program and reports nothing.
+			// A working token may be missing from the report: it is newer, or the node has not reported yet.
 			unreported := !told.After(seat.Since) && seat.State != fsm.Broken
 			i := slices.IndexFunc(hsms, func(h HSM) bool { return h.Module == seat.Module })
 			if i < 0 {

@@ -107,7 +107,6 @@ type Role int
 const (
 	Follower Role = iota // nothing
 	Leader               // all problems, in the replicated ledger
-	StandIn              // all problems, in its own ledger: older nodes cannot replicate one
 	Alone                // its own problems, in its own ledger: it is sealed or has no majority
 	Outside              // only the end of its open notices: it was removed, or is not yet a member
 )

@@ -429,22 +429,6 @@ func TestRemovedNodeFallsSilent(t *testing.T) {
 	})
 }
 
-func TestDuringAnUpgrade(t *testing.T) {
-	play(t, 3, func(w *world) {
-		w.set(func() {
-			w.older = true
-			w.leader = "node3"
-		})
-		w.add(ops, "node2", "node3")
-		w.begin("a", "node2", "bad")
-		w.after(long, "ops", "+a")
-		w.set(func() { w.older = false })
-		w.after(long, "ops", "+a", "+a")
-		w.end("a")
-		w.after(long, "ops", "+a", "+a", "-a")
-	})
-}
-
 func TestFullDisk(t *testing.T) {
 	play(t, 1, func(w *world) {
 		w.add(ops)
@@ -506,10 +490,7 @@ func TestRandomFaults(t *testing.T) {
 			names := w.names()
 			recipients := []string{"ops", "chat"}
 			pick := func(list []string) string { return list[random.IntN(len(list))] }
-			w.set(func() {
-				w.older = random.IntN(4) == 0
-				w.delay["ops"] = 8 * time.Second
-			})
+			w.set(func() { w.delay["ops"] = 8 * time.Second })
 
 			w.add(ops)
 			w.add(Recipient{Name: "chat", Severity: "warn"}, pick(names))
@@ -536,10 +517,7 @@ func TestRandomFaults(t *testing.T) {
 				case 7:
 					w.set(func() { m.side = random.IntN(2) })
 				case 8:
-					w.set(func() {
-						w.leader = name
-						w.older = w.older && random.IntN(3) > 0
-					})
+					w.set(func() { w.leader = name })
 				case 9:
 					w.set(func() { w.broken[pick(recipients)] = random.IntN(2) == 0 })
 				}

@@ -74,7 +74,7 @@ func (k localStore) duty(s NodeState) duty {
 	k.r.mu.Lock()
 	defer k.r.mu.Unlock()
 	switch {
-	case s.Role == StandIn, s.Role == Leader && k.r.replicationFailed:
+	case s.Role == Leader && k.r.replicationFailed:
 		return reportAll
 	case s.Role == Alone:
 		return reportOwn

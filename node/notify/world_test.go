@@ -27,7 +27,6 @@ type world struct {
 	mu       sync.Mutex
 	nodes    map[string]*machine
 	leader   string
-	older    bool        // the ledger cannot be replicated
 	full     bool        // no disk takes a write
 	shared   fsm.Notices // as committed
 	writes   int
@@ -310,9 +309,7 @@ func (p *process) Standing() NodeState {
 		s.Members = []string{p.name}
 	case !p.majority(p.machine):
 		s.Role = Alone
-	case p.older && (len(s.Answering) == 0 || p.name < s.Answering[0]):
-		s.Role = StandIn
-	case !p.older && p.leader == p.name:
+	case p.leader == p.name:
 		s.Role = Leader
 	}
 
@@ -399,7 +396,7 @@ func (p *process) Shared() fsm.Notices {
 
 func (p *process) Share(_ context.Context, c *fsm.RecordNotices) (err error) {
 	p.set(func() {
-		if p.older || len(c.Put)+len(c.Drop) > fsm.MaxNoticeChanges {
+		if len(c.Put)+len(c.Drop) > fsm.MaxNoticeChanges {
 			p.t.Errorf("the cluster does not take this command: %+v", c)
 		}
 		err = errors.New("not written")

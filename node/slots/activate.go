@@ -423,9 +423,8 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 		rec.Next = p.Generation
 	}
 
-	s.h.State().Spare(&facts)
-	wrapping := s.wrapping(rec)
-	software := s.software(rec.Module, rec.Serial) && s.h.State().Protocol() >= protocolLevels
+	wrapping := rec.Wrapping
+	software := s.software(rec.Module, rec.Serial)
 
 	noDestroy := s.noDestroy(rec.Module, rec.Serial)
 	noSeal := s.noSeal(rec.Module, rec.Serial)
@@ -437,7 +436,6 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy, noSeal && !known.NoSeal:
 		report := &fsm.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
 			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, NoSeal: noSeal, Manual: rec.Mode == fsm.Manual}
-		s.h.State().Spare(report)
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
 

@@ -200,7 +200,7 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 		if !state.Lacks(&c, me) {
 			break
 		}
-		if time.Now().Before(after) || state.Follows(&c) != nil {
+		if time.Now().Before(after) {
 			return nil
 		}
 		return func() error { return s.sendCarried(ctx, t, &c) }
@@ -246,7 +246,7 @@ func (t *seat) goBack(known fsm.Seat) {
 func (s *Slots) InRecordedMode(label string) bool {
 	rec, err := s.record(label)
 	known := s.h.State().Slots[label].Seats[s.h.Name()]
-	return err == nil && known.Mode == rec.Mode && (known.Kept || !rec.isKept() || s.h.State().Protocol() < protocolLevels)
+	return err == nil && known.Mode == rec.Mode && (known.Kept || !rec.isKept())
 }
 
 // expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.

@@ -39,7 +39,6 @@ func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.M
 	case n.Serial == "" && !back && (has || n.Domain):
 		create.Domain = true
 		create.Detail += ", in a key domain"
-		return state.Follows(create)
 	case n.Domain && !has && back:
 		return acts.Refuse("the earlier token of slot %q is still in the HSM, and nobody has its SO PIN. If other nodes or a backup have all its keys, "+
 			"delete it with the HSM's tools, and try again", n.Label)

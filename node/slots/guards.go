@@ -58,9 +58,6 @@ func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPar
 	return s.h.State().Slots[c.Slot].Partition, nil
 }
 
-// protocolLevels is the first protocol with security levels of tokens.
-const protocolLevels = 3
-
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
 func (s *Slots) SetLevel(ctx context.Context, actor fsm.Actor, label, node string, level int) (fsm.Seat, error) {
 	c := &fsm.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}

@@ -121,7 +121,7 @@ func (s *Slots) countKeys(ctx context.Context, mod *hsm.Module, rec seatRecord, 
 	}
 
 	state := s.h.State()
-	keys := keyforms.Held(objects, state.Protocol())
+	keys := keyforms.Held(objects)
 	found := Inspection{Counted: true}
 	for _, key := range keys {
 		found.Keys++

@@ -177,17 +177,13 @@ func (s *table) lacks(module, function string) bool {
 // noDestroy reports whether a token is known not to destroy keys, and the protocol can record that.
 func (s *table) noDestroy(module, serial string) bool {
 	mod, err := s.around.Module(module)
-	seat := fsm.Seat{NoDestroy: err == nil && mod.Token(serial).Profile().NoDestroy != ""}
-	s.h.State().Spare(&seat)
-	return seat.NoDestroy
+	return err == nil && mod.Token(serial).Profile().NoDestroy != ""
 }
 
 // noSeal reports whether a token is known not to enforce CKA_EXTRACTABLE, and the protocol can record that.
 func (s *table) noSeal(module, serial string) bool {
 	mod, err := s.around.Module(module)
-	seat := fsm.Seat{NoSeal: err == nil && mod.Token(serial).Profile().NoSeal}
-	s.h.State().Spare(&seat)
-	return seat.NoSeal
+	return err == nil && mod.Token(serial).Profile().NoSeal
 }
 
 // unsupported is hsm.Token.Unsupported for an open slot. The caller holds table.mu.

@@ -253,12 +253,8 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 	return kept, false, nil
 }
 
-// protocolMemory is the first protocol in which the cluster remembers tokens, and decides who may take one back in another mode.
-const protocolMemory = 4
-
-// checkTakeBack refuses to give users the code of a token that only this node can open, unless the actor could also switch its mode.
-func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error {
-	state := s.h.State()
+// checkTakeBack checks the request to take back a token that only this node can open. The cluster decides who may do that in another mode.
+func (s *Slots) checkTakeBack(kept seatRecord, n NewSlot) error {
 	me := s.h.Name()
 	switch {
 	case n.Mode == fsm.Generated:
@@ -266,10 +262,6 @@ func (s *Slots) checkTakeBack(actor fsm.Actor, kept seatRecord, n NewSlot) error
 	case n.Serial != "":
 		return acts.Refuse("only node %s knows the authentication code of token %s, from its earlier slot: "+
 			"leave out the serial number, or choose generated mode", me, n.Serial)
-	case state.Protocol() >= protocolMemory:
-	case fsm.Authorize(state, actor, me, fsm.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
-		return acts.Refuse("only node %s knows the authentication code of token %s, which slot %q had before: create the slot in generated mode. "+
-			"A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
 
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)

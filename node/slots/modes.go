@@ -157,10 +157,7 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 func (s *changer) switchMode(ctx context.Context, actor fsm.Actor, label, mode, more string, f func() error) error {
 	begin := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
 		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
-	// begin.Mode exists in earlier protocols too, but approvals that older versions have recorded do not cover it.
-	if s.h.State().Protocol() >= protocolMemory {
-		begin.Mode, begin.Kept = clusterMode(mode)
-	}
+	begin.Mode, begin.Kept = clusterMode(mode)
 	return s.h.Acts.DoAs(ctx, actor, begin, f)
 }
 

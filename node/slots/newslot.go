@@ -172,7 +172,7 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	}
 
 	if back { // a removed token comes back, and only this node knows its code
-		if err := cmp.Or(s.checkTakeBack(actor, kept, n), s.checkUnused(mod.Name(), kept.Serial)); err != nil {
+		if err := cmp.Or(s.checkTakeBack(kept, n), s.checkUnused(mod.Name(), kept.Serial)); err != nil {
 			return err
 		}
 		n.Serial, rec.Serial, rec.MinCode, rec.MaxCode = "", kept.Serial, kept.MinCode, kept.MaxCode
@@ -397,7 +397,7 @@ func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatReco
 	objects, err := token.Objects(ctx, 0, true)
 	var prints []string
 	if err == nil {
-		prints = s.cacheKeys(*rec, keyforms.Held(objects, s.h.State().Protocol()))
+		prints = s.cacheKeys(*rec, keyforms.Held(objects))
 		err = cmp.Or(s.checkImmediateCopy(*rec, n, prints, !objects.Incomplete), s.checkOrigins(*rec, prints), checkUnrelated(s.h.State(), *rec, prints))
 	}
 	if err != nil {

@@ -20,8 +20,6 @@ func (s *Slots) UsesObstacle(actor fsm.Actor) string {
 		return "that needs a security officer"
 	case state.Covers("", set.Kind()):
 		return "a policy requires approval for that"
-	case state.Follows(set) != nil:
-		return "some nodes must be upgraded first"
 	}
 	return ""
 }

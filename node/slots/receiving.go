@@ -320,13 +320,6 @@ func (s *opener) LostReceiver(label string) {
 	s.Nudge()
 }
 
-// wrapping returns the wrapping capabilities in rec, without the fields that some member's version cannot read yet.
-func (s *reporter) wrapping(rec seatRecord) fsm.Wrapping {
-	w := rec.Wrapping
-	s.h.State().Spare(&w)
-	return w
-}
-
 // Reattest makes the open slots of a module check and report their state soon.
 func (s *opener) Reattest(module string) {
 	s.mu.Lock()

@@ -61,9 +61,6 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 	return l, nil
 }
 
-// protocolKeepsRefused is the first protocol in which all nodes keep the refused code of a removed token.
-const protocolKeepsRefused = 7
-
 // Leavings previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
 func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	state := s.h.State()
@@ -77,7 +74,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 		}
 		l := s.leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
 		l.Refused = seat.Mode == fsm.Generated && seat.CodeRefused
-		l.Keeps = seat.Mode == fsm.Generated && (!l.Refused || state.Protocol() >= protocolKeepsRefused)
+		l.Keeps = seat.Mode == fsm.Generated
 		list = append(list, l)
 	}
 
@@ -192,10 +189,6 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 // Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost. They are for the audit
 // log, for approvers and for the refusal of a script. People read the review instead.
 func (l Leaving) Losses() (list []string) {
-	if l.Refused && !l.Keeps && len(l.Alone) > 0 {
-		list = append(list, "Unless "+l.Node+" is upgraded, it forgets the stored code, which the token has refused. "+
-			"If the token was only locked, nobody can use it after that: try the stored code again first")
-	}
 	if len(l.Apps) > 0 {
 		list = append(list, fmt.Sprintf("Applications that use the slot on %s: %s. "+
 			"They no longer get the authentication code from Keyferry", l.Node, strings.Join(l.Apps, ", ")))
@@ -330,9 +323,6 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 	defer unlock()
 
 	rec := s.recordOf(t)
-	if err := s.h.State().Follows(&fsm.LeaveSlot{}); err != nil {
-		return Leaving{}, acts.Refusing(err)
-	}
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
 		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}

@@ -341,7 +341,7 @@ func returnWithoutToken(s *fsm.State, label string) Return {
 // is not remembered when its last token leaves.
 func rememberedOf(s *fsm.State, me string, slot fsm.Slot) []string {
 	seat, seated := slot.Seats[me]
-	if !seated || s.Protocol() < protocolMemory {
+	if !seated {
 		return nil
 	}
 	guards := TokenGuards(fsm.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})

@@ -146,7 +146,6 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code [
 	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
 
-	s.h.State().Spare(&report.CodeFacts)
 	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
 		return err
 	}

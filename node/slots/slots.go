@@ -508,24 +508,20 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 
-	s.h.State().Spare(&facts)
 	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: fsm.Seat{
 		From:   fsm.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
-		CodeFacts: facts, Wrapping: s.wrapping(rec), Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
+		CodeFacts: facts, Wrapping: rec.Wrapping, Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
 		NoSeal: s.noSeal(rec.Module, rec.Serial),
 	}}
 	if rec.Returns {
 		put.Restrictions = rec.Restrictions
 	}
 
-	s.h.State().Spare(put)
-	s.h.State().Spare(&put.Seat)
 	if len(rec.Officer.Key) > 0 {
 		put.Officer = rec.Officer
 		put.Officer.Serial = rec.Serial
-		s.h.State().Spare(&put.Officer)
 	}
 
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)

@@ -92,9 +92,6 @@ func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token,
 func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name, holders string) error {
 	state := s.h.State()
 	c := &fsm.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
-	if err := state.Follows(c); err != nil {
-		return err
-	}
 	if c.Holders == "" {
 		return acts.Refuse(`say who holds the shares of the wrapping key, such as "2 of Ann, Bob and Eve": a restore needs them`)
 	}

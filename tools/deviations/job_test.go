@@ -10,7 +10,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -222,7 +221,7 @@ func (d *device) wrap(k key, wrap func(context.Context, []hsm.Ref) ([]hsm.Wrappe
 	if err != nil {
 		return packaged, nil, err
 	}
-	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewShelf(all, fsm.Protocol))
+	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewShelf(all))
 	return packaged, wrapped[0].Head, err
 }
 

@@ -26,10 +26,9 @@ var readsText = map[string]string{
 	"node/backups.refusesCondition":    "S3 servers",
 
 	// Released programs and their data.
-	"api.send":                          "an older daemon has no code for an unknown operation",
-	"node/status/situation.tokenAbsent": "nodes before protocol 6",
-	"node/status/words.RestartReason":   "the stored reason, which webhooks get",
-	"node/hsms/rehearsal.record":        "the results of self-tests have no field for the failed call",
+	"api.send":                        "an older daemon has no code for an unknown operation",
+	"node/status/words.RestartReason": "the stored reason, which webhooks get",
+	"node/hsms/rehearsal.record":      "the results of self-tests have no field for the failed call",
 
 	// Layout and escaping, which work for any wording.
 	"cmd/keyferry/internal/daemoncmd.checkTable":   "indents lines",

@@ -156,7 +156,7 @@ func goTexts(name, content string) (list []text, err error) {
 			}
 		case *ast.KeyValueExpr:
 			key, _ := n.Key.(*ast.Ident)
-			return key == nil || key.Name != "legacy" // older nodes rely on these texts
+			return key == nil || key.Name != "legacy" // stored states have these texts
 		case *ast.BasicLit:
 			add(n, join(n))
 		case *ast.BinaryExpr:

@@ -174,7 +174,7 @@ func readCost(memory, passes, threads int) (hashCost, error) {
 func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
-	sum, err := a.argon2(ctx, a.storedForm(password), salt, a.cost, hashSize)
+	sum, err := a.argon2(ctx, canonical(password), salt, a.cost, hashSize)
 	return a.cost.encode(salt, sum), err
 }
 

@@ -43,7 +43,7 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 func (a *Accounts) SealUnder(ctx context.Context, passphrase, plain, name []byte) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, a.storedForm(string(passphrase)), salt, a.cost)
+	aead, err := a.sealer(ctx, canonical(string(passphrase)), salt, a.cost)
 	if err != nil {
 		return "", err
 	}
@@ -111,18 +111,6 @@ func (a *Accounts) matches(ctx context.Context, password string, salt []byte, co
 		}
 	}
 	return false, nil
-}
-
-// protocolUnicodeForms is the first protocol whose nodes all try a password in each Unicode form.
-const protocolUnicodeForms = 7
-
-// storedForm returns the form in which a new password is hashed. While an older node is a member, that is the form as typed, because such
-// a node tries no other.
-func (a *Accounts) storedForm(password string) string {
-	if a.h != nil && a.h.State().Protocol() < protocolUnicodeForms {
-		return password
-	}
-	return canonical(password)
 }
 
 // canonical returns a password without a byte order mark, and in composed form.

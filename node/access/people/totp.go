@@ -37,7 +37,7 @@ func sealLabel(account string) []byte { return []byte("keyferry totp\x00" + acco
 func (a *Accounts) seal(ctx context.Context, account, password string, secret []byte) (salt, sealed []byte, err error) {
 	salt = make([]byte, hashSalt)
 	rand.Read(salt)
-	aead, err := a.sealer(ctx, a.storedForm(password), salt, a.cost)
+	aead, err := a.sealer(ctx, canonical(password), salt, a.cost)
 	if err != nil {
 		return nil, nil, err
 	}

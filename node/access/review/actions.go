@@ -61,7 +61,7 @@ func (c *comparison) describeDestruction(cmd *fsm.DestroyKey) {
 		c.add(Keys, subject, "Afterwards it %s.", way.Words())
 	case way.Backup.File != "":
 		c.add(Keys, subject, "Afterwards it %s. Its last backup stays for 14 more days.", fleeting(way.Words()))
-	case way.Escrow || way.Status == catalog.Unknown:
+	case way.Escrow:
 		c.add(Keys, subject, "Afterwards it %s.", way.Words())
 	default:
 		c.warn(subject + " will be lost for good: it " + way.Words() + ".")

@@ -119,7 +119,7 @@ func (w *Watcher) save() {
 
 // send gives the waiting entries to the cluster in order, and stops at the first that has to be tried again.
 func (w *Watcher) send(ctx context.Context) {
-	for len(w.rec.Waiting) > 0 && w.h.Cluster.Status().Quorum && w.h.State().Protocol() >= fsm.ProtocolHSMEvents {
+	for len(w.rec.Waiting) > 0 && w.h.Cluster.Status().Quorum {
 		note := w.rec.Waiting[0]
 		note.Actor = w.h.Self() // the node may have joined again under another name
 		err := w.h.Apply(ctx, &note, w.h.Self())

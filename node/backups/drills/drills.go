@@ -214,7 +214,7 @@ func (l *List) Reports(d syncpkg.Drill, s *fsm.State) []fsm.Command {
 // reportsAt groups the results by slot and outcome. opens identifies the recovery code and cards that open the backup, and index is the log
 // index at which the backup was created.
 func reportsAt(d syncpkg.Drill, s *fsm.State, opens string, index uint64) (reports []fsm.Command) {
-	if s.Protocol() < fsm.ProtocolExpected || opens != catalog.Opens(s) {
+	if opens != catalog.Opens(s) {
 		return nil
 	}
 
@@ -231,14 +231,10 @@ func reportsAt(d syncpkg.Drill, s *fsm.State, opens string, index uint64) (repor
 
 		if d.OpenedOnly(k) {
 			g.result = fsm.TestOpened
-			if s.Protocol() < fsm.ProtocolDrillTokens {
-				continue
-			}
 		}
 
 		if r := open[g]; r == nil || len(r.Keys) == fsm.MaxTestedKeys {
 			open[g] = &fsm.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
-			s.Spare(open[g])
 			reports = append(reports, open[g])
 		}
 		open[g].Keys = append(open[g].Keys, k.Fingerprint)

@@ -143,7 +143,7 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if err != nil {
 		return w, err
 	}
-	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewShelf(objects, s.Protocol())); err != nil {
+	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewShelf(objects)); err != nil {
 		return w, err
 	}
 
@@ -201,7 +201,7 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		if keyforms.Fingerprint(k) != fingerprint {
 			continue
 		}
-		if why := keyforms.ObstacleIn(k, e.h.State().Protocol()); why != "" {
+		if why := keyforms.Obstacle(k); why != "" {
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
 

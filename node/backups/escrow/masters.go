@@ -83,9 +83,6 @@ func (e *Escrow) masterSpec(n NewMaster) (hsm.KeySpec, error) {
 	spec.Curve = ""
 	spec.Bits = masterBits
 	spec.Usage = hsm.UseUnwrap
-	if err := s.Follows(&fsm.AddMaster{RSA: []byte{0}}); err != nil {
-		return spec, acts.Refuse("the HSM of slot %q needs a master escrow key of the type RSA, but %w", n.Slot, err)
-	}
 	return spec, nil
 }
 

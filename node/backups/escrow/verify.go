@@ -76,7 +76,7 @@ func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy
 		}
 	}
 
-	if len(open) == 0 || s.Protocol() < fsm.ProtocolVerified || !e.h.Cluster.Status().Quorum {
+	if len(open) == 0 || !e.h.Cluster.Status().Quorum {
 		return nil
 	}
 
@@ -231,7 +231,7 @@ func (e *Escrow) awaitVerdict(ctx context.Context, fingerprint string) {
 		if !replaces {
 			c = s.Escrow.Keys[fingerprint]
 		}
-		if s.Protocol() < fsm.ProtocolVerified || s.EscrowVerdict(c) != fsm.EscrowUnverified {
+		if s.EscrowVerdict(c) != fsm.EscrowUnverified {
 			return true
 		}
 		return !slices.ContainsFunc(e.openers(s, c.Master), func(node string) bool {

@@ -187,12 +187,8 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	s := h.State()
 	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
 	excused := drills.Explain(result, s)
-	signed := result
-	if s.Protocol() < fsm.ProtocolDrillTokens { // older nodes refuse a result with unknown fields
-		signed.Tokens = nil
-	}
 
-	jws, err := syncpkg.SignDrill(signed, pik)
+	jws, err := syncpkg.SignDrill(result, pik)
 	if err != nil {
 		return err
 	}
@@ -210,9 +206,6 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	told.KeysOnly = r.keysOnly
 	told.SHA256 = r.sha256
 	record := &fsm.RecordDrill{Drill: told}
-	// So that a drill which has only opened keys is not shown as passed.
-	record.Drill.Partial = r.partial || (told.OpenedOnly > 0 && signed.Tokens == nil)
-	s.Spare(&record.Drill)
 
 	reports := r.list.Reports(result, s)
 	if told.Good() && result.Backup.Cluster == s.Cluster.ID {

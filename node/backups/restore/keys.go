@@ -353,9 +353,7 @@ func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints
 	var names []fsm.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
 		key := wanted[slotKey{slot, fp}].Key
-		name := fsm.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID}
-		rs.h.State().Spare(&name)
-		names = append(names, name)
+		names = append(names, fsm.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID})
 	}
 
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
@@ -385,7 +383,6 @@ func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part
 	}
 
 	_, b.Uses = usesOf(h.Slot, prints, wanted)
-	rs.h.State().Spare(b)
 	err = rs.h.Acts.DoAs(ctx, actor, rs.restoreAct(actor, from, h.Slot, prints, wanted), func() error {
 		if err := rs.adoptExports(ctx, h.Slot, open.newExports(rs.h.State(), h.Slot, prints)); err != nil {
 			return err

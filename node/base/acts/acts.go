@@ -106,7 +106,6 @@ func Refusing(err error) error { return refusal{err} }
 // it at once. begin must equal the later record, except for its ID.
 func (a *Recorder) AskFor(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct) error {
 	begin.ID = fsm.NewID()
-	a.h.State().Spare(begin)
 	return a.h.Cluster.Ask(ctx, begin, actor)
 }
 
@@ -139,10 +138,7 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
 func (a *Recorder) needsApproval(act Act) bool {
-	s := a.h.State()
-	begin := act.Begin("")
-	s.Spare(begin)
-	return s.NeedsApproval(begin, act.Actor, a.h.Name(), time.Now())
+	return a.h.State().NeedsApproval(act.Begin(""), act.Actor, a.h.Name(), time.Now())
 }
 
 // DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
@@ -163,7 +159,6 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 
 	id := a.begin()
 	begin.ID = id
-	a.h.State().Spare(begin)
 
 	// After fsm.Behind the act is recorded, and this node sees that a moment later.
 	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, fsm.Behind) {
@@ -210,7 +205,6 @@ func (a *Recorder) begin() (id string) {
 // ended remembers the result of an act until the cluster has it.
 func (a *Recorder) ended(id string, outcome Outcome, err error) *fsm.EndAct {
 	end := &fsm.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
-	a.h.State().Spare(end)
 	if err != nil {
 		end.Detail = Line(err.Error())
 	}
@@ -296,7 +290,6 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	id := a.begin()
 	begin := &fsm.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: fsm.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
-	a.h.State().Spare(&begin.Scope)
 
 	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)

@@ -103,15 +103,6 @@ func (w WrongSecret) summary(count int) WrongSecret {
 	return w
 }
 
-// in returns the attempt in a form that all nodes of a cluster can record.
-func (w WrongSecret) in(s *fsm.State) WrongSecret {
-	if s.Protocol() < fsm.ProtocolWrongSecrets {
-		w.Detail = w.Act + ": " + w.Detail
-		w.Act = fsm.NoteLoginRefused
-	}
-	return w
-}
-
 // RecordWrongSecret writes an attempt to the audit log, or counts and delays it.
 func (a *Recorder) RecordWrongSecret(w WrongSecret) {
 	admitted := a.wrong.admit(w, func(last WrongSecret, count int) { a.noteWrongSecret(last.summary(count)) })
@@ -125,7 +116,7 @@ func (a *Recorder) RecordWrongSecret(w WrongSecret) {
 // keepWrongSecrets puts the counts that are only in memory into the outbox when the node stops. Its next start delivers them.
 func (a *Recorder) keepWrongSecrets() {
 	a.wrong.reportAll(func(last WrongSecret, count int) {
-		w := last.summary(count).in(a.h.State())
+		w := last.summary(count)
 		detail := "at " + time.Now().UTC().Format(time.RFC3339) + ", when the node stopped; " + w.Detail
 		note := &fsm.RecordNote{Actor: w.Actor, Act: w.Act, Object: Line(w.Object), Result: fsm.Refused, Detail: Line(detail)}
 		_ = a.enqueue(outboxRecord{Note: note, Actor: a.h.Self()}) // it logs a failure
@@ -142,7 +133,6 @@ func (a *Recorder) RefuseCardAnswer(actor fsm.Actor, why error) error {
 func (a *Recorder) noteWrongSecret(w WrongSecret) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	w = w.in(a.h.State())
 	if err := a.Note(ctx, w.Actor, w.Act, w.Object, fsm.Refused, w.Detail); err != nil {
 		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
 	}

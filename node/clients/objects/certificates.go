@@ -172,7 +172,6 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	n := names{cert.Label, cert.ID}
 	if store {
 		order = fsm.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
-		c.state.Spare(&order) // clears the fields that a member with an older version could not read
 	}
 
 	after := c.reindex(withOrders(c.objects, map[string]fsm.CertificateOrder{cert.ref: order}))
@@ -278,13 +277,6 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 // orderCertificate makes the nodes carry out a certificate order. The order is replicated, so nothing is lost if some nodes can only do so
 // later. keep is the certificate that the order takes from its key, or nil. It is recorded in the key's history first.
 func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *fsm.RemovedCertificate) error {
-	if keep != nil && c.state.Protocol() < fsm.ProtocolRemoved { // a member is too old for a replicated record, so this node keeps it
-		if err := c.o.deps.History.KeepRemoved(c.client.Actor(), c.client.Slot, order.Key, *keep); err != nil {
-			return acts.Refusing(err)
-		}
-		keep = nil
-	}
-
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
 	command := &fsm.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
 	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())

@@ -267,14 +267,7 @@ func sameCertificates(a, b *key) bool {
 
 // purposeOf returns the purpose that a key will have once it is reported, if its previous purpose is was.
 func (v *clientView) purposeOf(k *key, was string) string {
-	kind := keyforms.KindOf(k.Key, k.storedCerts)
-	if v.state.Protocol() >= fsm.ProtocolPurposes {
-		return keyforms.Stricter(was, kind)
-	}
-	if len(k.storedCerts) == 0 || (kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.storedCerts})[k.fingerprint]) {
-		return was
-	}
-	return cmp.Or(kind, fsm.UseOther)
+	return keyforms.Stricter(was, keyforms.KindOf(k.Key, k.storedCerts))
 }
 
 var errGivesKey = p11client.Errorf(p11client.KeyDenied,

@@ -40,8 +40,6 @@ func (c *change) planFreeze(fingerprint string) (plan, error) {
 		return unchanged(objectsOf(k.Key, fingerprint)...), nil
 	case k.Class != hsm.PrivateKey || k.Rules&(hsm.NotCopyable|hsm.NotDestroyable) != 0: // a pair that is half frozen can be finished
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "only a key pair that can be copied and destroyed can get CKA_MODIFIABLE=false")
-	case c.state.Protocol() < fsm.ProtocolFreeze:
-		return plan{}, p11client.Errorf(p11client.Unsupported, "CKA_MODIFIABLE=false needs the current version of Keyferry on all nodes")
 	}
 
 	if err := c.state.CheckFreeze(c.client.Slot, fingerprint, c.o.h.Now()); err != nil {

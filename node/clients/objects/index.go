@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
@@ -50,7 +49,7 @@ func (s *objectIndex) reindex(o hsm.Objects) *objectIndex { return buildIndex(s.
 
 // buildIndex indexes the objects of a token. It reuses what an earlier index of certificates knows about them.
 func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
-	s := &objectIndex{objects: o, shelf: earlier.Next(o, reconcile.Protocol),
+	s := &objectIndex{objects: o, shelf: earlier.Next(o),
 		keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
 		if identity.IsOwn(k.ID) {

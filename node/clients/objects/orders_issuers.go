@@ -16,7 +16,7 @@ import (
 
 // removesFalseIssuer reports whether an order comes from an import, and removes a certificate that belongs to no key.
 func (o *Objects) removesFalseIssuer(order fsm.CertificateOrder) bool {
-	byPerson := order.Client == "" && o.h.State().Protocol() >= fsm.ProtocolJudged // earlier orders do not name their client
+	byPerson := order.Client == ""
 	return byPerson && len(order.DER) == 0 && order.Key == ""
 }
 

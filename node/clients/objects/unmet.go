@@ -37,7 +37,7 @@ func (c *change) checkProtectable(key fsm.Held, asked []p11client.Asked) error {
 // reportUnmet compares a new key, as the HSM shows it, with what its program has asked for.
 func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p11client.Asked) error {
 	unmet := cryptoki.Unmet(asked, objectsOf(k.Key, k.fingerprint))
-	if len(unmet) == 0 || c.state.Protocol() < fsm.ProtocolUnmet { // while a member is too old for the record, the agent lists them
+	if len(unmet) == 0 {
 		return nil
 	}
 	if len(unmet) > fsm.MaxUnmet {

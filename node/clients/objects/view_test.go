@@ -55,7 +55,7 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 
 // agreed returns a state in which two nodes have reported the same listing.
 func agreed(o hsm.Objects) *fsm.State {
-	inv := fsm.Inventory{Keys: keyforms.Held(o, fsm.Protocol), Reported: time.Now()}
+	inv := fsm.Inventory{Keys: keyforms.Held(o), Reported: time.Now()}
 	seat := fsm.Seat{State: fsm.Active, Receiver: "statement"}
 	return &fsm.State{
 		Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
@@ -100,7 +100,7 @@ func TestComplete(t *testing.T) {
 		}, nil, false},
 		"it lacks a certificate": {func(s *fsm.State, o *hsm.Objects) {
 			o.Certificates = one.Certificates
-			report(s, "node1", func(inv *fsm.Inventory) { inv.Keys = keyforms.Held(*o, fsm.Protocol) })
+			report(s, "node1", func(inv *fsm.Inventory) { inv.Keys = keyforms.Held(*o) })
 		}, nil, false},
 		"it lacks a certificate without a key": {func(s *fsm.State, _ *hsm.Objects) {
 			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
@@ -165,7 +165,7 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 	both := token(t, 2)
 	s := agreed(both)
 	here := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	s.Keys["s"]["node1"] = fsm.Inventory{Keys: keyforms.Held(here, fsm.Protocol)}
+	s.Keys["s"]["node1"] = fsm.Inventory{Keys: keyforms.Held(here)}
 	ref := fsm.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}

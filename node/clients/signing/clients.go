@@ -153,7 +153,7 @@ func (s *Signing) certify(c *fsm.SigningClient, file []byte) error {
 	return nil
 }
 
-// normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, which nodes of earlier releases accept.
+// normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, as the state has always stored it.
 func normalizeRights(rights []string) []string {
 	rights = slices.Clone(rights)
 	if slices.Contains(rights, fsm.RightSingleCopies) {

@@ -17,9 +17,6 @@ func (s *Signing) Open(ctx context.Context, actor fsm.Actor, name string, second
 	if err != nil {
 		return err
 	}
-	if seconds == 0 && reason == "" && s.h.State().Protocol() < fsm.ProtocolClosing {
-		return s.h.Apply(ctx, &fsm.ResumeSigningClient{Name: name, Slot: c.Slot}, actor)
-	}
 	return s.h.Apply(ctx, &fsm.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, actor)
 }
 
@@ -38,8 +35,6 @@ func (s *Signing) Close(ctx context.Context, actor fsm.Actor, name, reason strin
 		err = fmt.Errorf("the client %s was not closed: %w. To stop it without a majority, %s", name, err, stop)
 	case errors.Is(err, fsm.Uncertain):
 		err = fmt.Errorf("the client %s may still be open: %w. Close it again, or else %s", name, err, stop)
-	case errors.Is(err, fsm.Upgrade):
-		err = fmt.Errorf(`the client %s was not closed: %w. To stop it now, revoke it with "keyferry clients remove %[1]s"`, name, err)
 	}
 	return index, err
 }

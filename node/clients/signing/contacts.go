@@ -85,9 +85,6 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	state := s.h.State()
 	now := s.h.Now()
 	var report fsm.ReportContacts
-	if state.Follows(&report) != nil {
-		return
-	}
 
 	clients := s.registry.of(state, now).byName
 	for name, k := range clients {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -98,8 +97,8 @@ func (s *Signing) Undelivered() (n int) {
 	return n
 }
 
-// oldest returns the first items of the outbox that match, at most as many as one command takes, and their keys.
-func (s *Signing) oldest(match func(fsm.UseItem) bool) (items []fsm.UseItem, keys [][]byte, err error) {
+// oldest returns the first items of the outbox, at most as many as one command takes, and their keys.
+func (s *Signing) oldest() (items []fsm.UseItem, keys [][]byte, err error) {
 	err = s.h.Store.ViewUses(func(uses *bbolt.Bucket) error {
 		outbox := uses.Bucket(outboxKey)
 		if outbox == nil {
@@ -112,10 +111,8 @@ func (s *Signing) oldest(match func(fsm.UseItem) bool) (items []fsm.UseItem, key
 			if err := json.Unmarshal(data, &item); err != nil {
 				return fmt.Errorf("reading the stored uses of keys: %w", err)
 			}
-			if match(item) {
-				items = append(items, item)
-				keys = append(keys, slices.Clone(key))
-			}
+			items = append(items, item)
+			keys = append(keys, slices.Clone(key))
 		}
 		return nil
 	})
@@ -141,15 +138,10 @@ func (s *Signing) deliver(ctx context.Context) {
 		return
 	}
 
-	send := s.deliverNext
-	if s.h.State().Protocol() < fsm.ProtocolUses {
-		send = s.deliverCounts
-	}
-
 	more := true
 	var err error
 	for more && err == nil {
-		more, err = send(ctx)
+		more, err = s.deliverNext(ctx)
 	}
 
 	s.h.Overdue.Tried(acts.DueAudit, "uses", err)
@@ -162,7 +154,7 @@ func (s *Signing) deliver(ctx context.Context) {
 // only the command that continues from its last item.
 func (s *Signing) deliverNext(ctx context.Context) (more bool, err error) {
 	last := s.h.State().Delivered[s.h.Name()] // before the items are read, so that it is among them unless it was dropped
-	items, keys, err := s.oldest(func(fsm.UseItem) bool { return true })
+	items, keys, err := s.oldest()
 	if err != nil || len(items) == 0 {
 		return false, err
 	}
@@ -175,23 +167,4 @@ func (s *Signing) deliverNext(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	return true, s.dequeue(keys)
-}
-
-// deliverCounts is deliverNext while a member runs an earlier release. Only counts can be sent then, and a crash may repeat one report.
-func (s *Signing) deliverCounts(ctx context.Context) (more bool, err error) {
-	if !s.delivering.TryLock() {
-		return false, nil
-	}
-	defer s.delivering.Unlock()
-
-	state := s.h.State()
-	items, keys, err := s.oldest(func(item fsm.UseItem) bool { return item.Counts != nil && state.Follows(item.Counts) == nil })
-	if err != nil || len(items) == 0 {
-		return false, err
-	}
-
-	if err := s.h.Apply(ctx, items[0].Counts, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
-		return false, err
-	}
-	return true, s.dequeue(keys[:1])
 }

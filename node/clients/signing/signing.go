@@ -5,7 +5,6 @@ package signing
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -38,8 +37,6 @@ type Signing struct {
 	usage     usageLog
 	names     keyIndex
 	caches    keyCaches
-
-	delivering sync.Mutex // see deliverCounts
 }
 
 // Slots are the slots of this node.

@@ -111,7 +111,7 @@ func (s *site) list(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	held := slices.Collect(maps.Values(keyforms.Held(o, fsm.Protocol)))
+	held := slices.Collect(maps.Values(keyforms.Held(o)))
 	s.apply(t, s.h.Self(), &fsm.ReportKeys{Slot: "code", Put: held, Complete: true})
 	s.Saw("code", o)
 }

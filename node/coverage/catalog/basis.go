@@ -65,7 +65,7 @@ func guardDigests(s *fsm.State) (access, all string) {
 
 	access = d.String()
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
-	if len(s.Accepted) > 0 && s.Protocol() >= fsm.ProtocolExpected { // no backup has these keys, so only its state can name them after a restore
+	if len(s.Accepted) > 0 { // no backup has these keys, so only its state can name them after a restore
 		d.line("accepted %q", slices.Sorted(maps.Keys(s.Accepted)))
 	}
 

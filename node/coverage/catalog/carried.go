@@ -137,7 +137,7 @@ func NewProof(m backup.Manifest, sha256 string, then *fsm.State) Proof {
 // Reports returns the commands that record the verified keys, which are given by slot. A file that needs other secrets than the current
 // ones gets none.
 func (p Proof) Reports(s *fsm.State, verified map[string][]string) (reports []fsm.Command) {
-	if s.Protocol() < fsm.ProtocolCarried || p.file.Opens != Opens(s) {
+	if p.file.Opens != Opens(s) {
 		return nil
 	}
 

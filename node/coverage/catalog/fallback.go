@@ -80,22 +80,15 @@ func (k Key) Name() string { return cmp.Or(k.Label, "ID "+k.ID) }
 
 // Words returns the rest of a sentence whose subject is one or more keys.
 func (f Fallback) Words() string {
-	const unknown = " (which keys the backups contain is not known until all nodes are upgraded)"
 	b := f.Backup
 	switch {
 	case b.File != "":
 	case f.DrillFailed && !f.Escrow:
 		return "failed in a drill, and cannot be expected to come back from a backup or from escrow"
-	case f.Escrow && f.Status == Unknown:
-		return "can be recovered from escrow" + unknown
 	case f.Escrow:
 		return "can be recovered from escrow, but not from a stored backup"
-	case f.Unverified && f.Status == Unknown:
-		return "has a copy in escrow that is not verified, and may be in no backup" + unknown
 	case f.Unverified:
 		return "cannot be restored from a stored backup, and its copy in escrow is not verified"
-	case f.Status == Unknown:
-		return "cannot be recovered from escrow, and may be in no backup" + unknown
 	default:
 		return "cannot be restored from a stored backup or from escrow"
 	}

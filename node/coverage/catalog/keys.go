@@ -11,9 +11,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 )
 
-// Protocol is the first protocol of the cluster in which nodes report what their backups contain.
-const Protocol = 4
-
 // A keyID is a short hash of a key's fingerprint, by which the records of backups list the key. It is not its CKA_ID.
 type keyID = fsm.KeyMarkID
 

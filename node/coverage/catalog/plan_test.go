@@ -146,9 +146,6 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 // A restore from an earlier state would lose the key without a word.
 func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	w := withRoot()
-	for name := range w.s.Nodes {
-		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.ProtocolExpected}
-	}
 	w.put("root", "node1", "fixed", coverage.ObstacleExtractable)
 	w.s.Accepted["fixed root"] = fsm.Acceptance{}
 	if c := Of(w.s); c.Complete() {

@@ -132,7 +132,6 @@ func TestCauses(t *testing.T) {
 				s.Relay = coverage.RelaySoftware
 			})
 		}, Missing, Pending},
-		"older node": {func(w *world) { w.s.Nodes["node2"] = fsm.Node{Protocol: Protocol - 1} }, Unknown, ""},
 	} {
 		w := newWorld()
 		w.put("root", "node1", "ca", "")

@@ -139,7 +139,7 @@ func (c Coverage) Complete() bool {
 	hasState := (c.Guards == Good || c.Guards == Local) && len(c.Codes) == 0
 	hasKeys := len(c.Incomplete) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
 	opens := !c.Unproved && len(c.Obstacles) == 0
-	return c.Known && hasState && hasKeys && opens
+	return hasState && hasKeys && opens
 }
 
 // Survives reports whether the coverage is Complete with the backups on other machines and the carried ones alone. Codes are left out: they
@@ -163,7 +163,7 @@ func Of(s *fsm.State) Coverage { return new(Cache).Of(s) }
 
 // Of returns the coverage of a cluster.
 func (c *Cache) Of(s *fsm.State) Coverage {
-	v := Coverage{Known: s.Protocol() >= Protocol, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
+	v := Coverage{Known: true, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
 	opens := Opens(s)
 	access, guards := guardDigests(s)
 
@@ -176,16 +176,13 @@ func (c *Cache) Of(s *fsm.State) Coverage {
 			v.Remote = v.Remote || (!r.Local && r.Target != "")
 			stored = stored || (r.Opens == opens && r.Codes == codes)
 		}
-		if (!stored || len(RefusedCodes(s, node)) > 0) && v.Known {
+		if !stored || len(RefusedCodes(s, node)) > 0 {
 			v.Codes = append(v.Codes, node)
 		}
 	}
 
 	v.Devices = neededDevices(s, v.Keys)
 	v.Incomplete = IncompleteListings(s)
-	if !v.Known {
-		v.Guards = Unknown
-	}
 	if s.Backup.Code.Digest() == "" {
 		return v
 	}
@@ -230,7 +227,6 @@ func OfKey(s *fsm.State, slot, fingerprint string) Key {
 type evaluator struct {
 	s          *fsm.State
 	slot       string
-	known      bool // all nodes report what their backups contain
 	possible   bool // see Possible
 	needs      fsm.BackupNeeds
 	lastResort bool             // backups count despite failed drills
@@ -246,7 +242,7 @@ type reportedBackup struct {
 }
 
 func newEvaluator(s *fsm.State, slot string) evaluator {
-	j := evaluator{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
+	j := evaluator{s: s, slot: slot, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	j.needs = s.BackupNeeds(slot)
 	j.files = newestFirst(s.CurrentBackups(slot))
 	j.unchecked = newestFirst(s.RemovedBackups(slot))
@@ -341,8 +337,6 @@ func (j evaluator) evaluate(s *keySummary) Key {
 		k.Cause = Unproved
 	case accepted && !k.AcceptanceEnded && k.Wanting():
 		k.Status = Accepted
-	case !j.known && j.s.Backup.Code.Digest() != "":
-		k.Status = Unknown
 	case k.DrillFailed:
 		k.Cause = FailedDrill
 	case k.Wanting():

@@ -65,7 +65,7 @@ func newWorld() *world {
 	}
 
 	for _, name := range []string{"node1", "node2"} {
-		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: Protocol}
+		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol}
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
 		for _, slot := range slotNames {
 			w.s.Slots[slot].Seats[name] = fsm.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}

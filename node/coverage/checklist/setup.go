@@ -22,7 +22,7 @@ func (f inputs) applies(item string) bool {
 	case fsm.ItemRecipients:
 		return len(f.after.Setup.Recipients) > 0
 	case fsm.ItemCRLs:
-		return f.s.Protocol() >= fsm.ProtocolSetup && len(f.s.ActiveCRLs()) > 0
+		return len(f.s.ActiveCRLs()) > 0
 	case fsm.ItemAccess:
 		return slices.ContainsFunc(f.lostSlots(), func(l fsm.LostSlot) bool { return len(l.Access.Tokens) > 0 })
 	case fsm.ItemClosed:

@@ -235,7 +235,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	}
 
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
-	return Answer{Slot: label, Warning: enforcementWarning(m.State), Enforced: m.State.ComparesAccess(),
+	return Answer{Slot: label, Enforced: true,
 		Sections: s.build(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
 }
 

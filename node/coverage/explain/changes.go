@@ -26,7 +26,7 @@ func Request(s *fsm.State, a fsm.Approval) Outlook {
 	changes := s.AccessChanges(a)
 	sh := describeChanges(s, a, a.Asks(), slices.Concat(changes, s.BarredChanges(a)))
 	addForgottenGuards(&sh, s, a)
-	o := Outlook{Warning: enforcementWarning(s), Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
+	o := Outlook{Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
 	return o
 }
@@ -132,18 +132,16 @@ func sendsKeys(a fsm.Approval) bool {
 	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
-// summary names the first holder that gains access. During an upgrade, acts carry too little to conclude that there is none.
+// summary names the first holder that gains access.
 func (o Outlook) summary() string {
 	lines := 0
 	for _, sec := range o.Sections {
 		lines += len(sec.Lines)
 	}
-	switch {
-	case lines == 0 && o.Warning != "":
-		return "Not known until all nodes are upgraded"
-	case lines == 0:
+	switch lines {
+	case 0:
 		return "Nobody is added"
-	case lines == 1:
+	case 1:
 		return o.Sections[0].Lines[0].Who
 	}
 	return fmt.Sprintf("%s, and %d more", o.Sections[0].Lines[0].Who, lines-1)

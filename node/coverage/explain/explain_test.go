@@ -274,20 +274,12 @@ func TestKey(t *testing.T) {
 			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
 			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"other": {}}}}}
 		}, want: []string{"!node7"}},
-		{
-			name:   "older node",
-			change: func(s *fsm.State) { edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 }) },
-			want:   []string{"Until all nodes are upgraded"},
-		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(3)
 			c.change(s)
 			a := Snapshot{s, now, c.offline}.Key("ca", root)
 			says(t, a.text(), c.want...)
-			if a.Enforced != (c.name != "older node") {
-				t.Errorf("enforced: %t", a.Enforced)
-			}
 		})
 	}
 }
@@ -370,10 +362,6 @@ func TestRequest(t *testing.T) {
 			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
 			says(t, render(o.Sections, o.Summary), c.want...)
-
-			edit(s.Nodes, "node2", func(n *fsm.Node) { n.Protocol = 3 })
-			o = Request(s, a)
-			says(t, o.Summary+o.Warning, "Until all nodes are upgraded", "!Nobody")
 		})
 	}
 }

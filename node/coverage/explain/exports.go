@@ -62,7 +62,7 @@ func unknownExports(s *fsm.State, grants []access.Grant) (list []string) {
 	if has(grants, access.Export) || has(grants, access.Exported) {
 		list = append(list, "Who has the private key of a recipient, and whom it has given an exported key. A security officer has entered its name.")
 	}
-	if s.Protocol() >= fsm.ProtocolExports && s.Era() != "" {
+	if s.Era() != "" {
 		list = append(list, "Which exports were opened in the changes that a restore, a forced recovery or a rollback has lost.")
 	}
 	return list

@@ -59,15 +59,6 @@ func has(grants []access.Grant, way access.Way) bool {
 	return slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Way == way })
 }
 
-// enforcementWarning returns a warning while a member is too old to compare access.
-func enforcementWarning(s *fsm.State) string {
-	if s.ComparesAccess() {
-		return ""
-	}
-	return "Until all nodes are upgraded, Keyferry does not compare who has access before and after an action, and does not remember removed tokens. " +
-		"Only the policies on known actions apply, so access can grow in other ways."
-}
-
 // copies summarizes the nodes' reports on a key, in all slots.
 type copies struct {
 	secret      bool

@@ -73,7 +73,7 @@ func lookingAlike(s *fsm.State) {
 
 func upgrading(s *fsm.State) {
 	n := s.Nodes["node2"]
-	n.Protocol = 6
+	n.Protocol = 7
 	s.Nodes["node2"] = n
 }
 

@@ -14,9 +14,6 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// protocolWrapping is the first protocol of programs that read packages of more than one scheme.
-const protocolWrapping = 3
-
 // Wrapping returns the schemes with which a token wraps and unwraps keys, from its self-test. They are reported with its seat.
 func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w fsm.Wrapping) {
 	tested, err := m.testOf(module, serial)
@@ -89,8 +86,8 @@ func (m *Modules) Equip(ctx context.Context) {
 				mixed[here.Label] = now
 				m.around.Slots.Reattest(here.Module)
 			}
-			// Create the key only on an open token that lacks it and needs it, once all nodes can use it, and not right after a failure.
-			if time.Now().Before(next[here.Label]) || s.Protocol() < protocolWrapping || here.State != fsm.Active ||
+			// Create the key only on an open token that lacks it and needs it, and not right after a failure.
+			if time.Now().Before(next[here.Label]) || here.State != fsm.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -184,7 +183,7 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 		return nil, nil, s.failed(sending, err)
 	}
 
-	shelf := keyforms.NewShelf(o, fsm.Protocol)
+	shelf := keyforms.NewShelf(o)
 	for i, w := range wrapped {
 		k, err := keyforms.Wrapped(found[i], w, shelf)
 		if err != nil {

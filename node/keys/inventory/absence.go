@@ -15,9 +15,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// protocolIncomplete is the first protocol in which nodes report that a listing is incomplete.
-const protocolIncomplete = 7
-
 // incompleteAfter delays the report of an incomplete listing. Modules hide an object for a moment while another program writes it.
 const incompleteAfter = 2 * time.Second
 
@@ -176,10 +173,6 @@ func namesOfHeld(keys []fsm.Held) hsm.Names {
 // report adds to the reports of a scan whether the listing is incomplete, and adds a report if only that has changed. It returns when
 // to report again.
 func (g *gaps) report(state *fsm.State, slot, node string, reports []*fsm.ReportKeys, now time.Time) (_ []*fsm.ReportKeys, again time.Time) {
-	if state.Protocol() < protocolIncomplete {
-		return reports, time.Time{}
-	}
-
 	known := state.Keys[slot][node]
 	incomplete := g.incomplete
 	if due := g.since.Add(incompleteAfter); incomplete && !known.Incomplete && now.Before(due) {

@@ -122,7 +122,7 @@ func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 	if err != nil || o.Unchanged {
 		return last, err
 	}
-	return &listing{token.Serial, o, last.shelf.Next(o, k.h.State().Protocol())}, nil
+	return &listing{token.Serial, o, last.shelf.Next(o)}, nil
 }
 
 // onToken reads a key and its certificates from this node's token.
@@ -266,8 +266,6 @@ func (k *Keys) Accept(ctx context.Context, actor fsm.Actor, slot, fingerprint, r
 	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
 	accept := &fsm.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
 		NoBackup: backup == fsm.BackupNone, Backup: backup}
-	// Spare clears the fields that a node with an older program could not read: here, the two about backups.
-	s.Spare(accept)
 	return k.h.Apply(ctx, accept, actor)
 }
 

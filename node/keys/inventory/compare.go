@@ -12,7 +12,7 @@ import (
 // unsettled returns the keys that may differ between a scan and the cluster's list, as each of the two has them. The caller holds s.scanMu.
 func (k *Keys) unsettled(state *fsm.State, label string, s *slotScan) (found, listed map[string]fsm.Held) {
 	// In these cases, the report of any key may depend on other nodes or on earlier listings.
-	if !s.agreed || s.gaps.incomplete || state.Protocol() < fsm.ProtocolWiped {
+	if !s.agreed || s.gaps.incomplete {
 		s.comparison.Reset()
 	}
 	return s.comparison.Open(s.held, state.Keys[label][k.h.Name()], k.pinned(label, s))

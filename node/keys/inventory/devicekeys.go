@@ -1,4 +1,4 @@
-// This file handles the keys that belong to a device itself. Versions before fsm.ProtocolWiped list them like the keys of the device's
+// This file handles the keys that belong to a device itself. Versions before 1.2.0 listed them like the keys of the device's
 // owner. It must not look like a loss when an upgraded node leaves them out.
 
 package inventory
@@ -18,16 +18,6 @@ func deviceKeysIn(o hsm.Objects) deviceKeys {
 		keys[keyforms.Fingerprint(k)] = true
 	}
 	return keys
-}
-
-// keep adds the device keys that the cluster knows to held, as long as some node would take their removal for a loss.
-func (d deviceKeys) keep(held map[string]fsm.Held, known fsm.KeyList, protocol int) {
-	for fp := range d {
-		h, listed := known.Lookup(fp)
-		if listed && protocol < fsm.ProtocolWiped {
-			held[fp] = h
-		}
-	}
 }
 
 // mark notes in each report which of its removed keys are device keys.

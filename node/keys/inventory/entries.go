@@ -53,7 +53,7 @@ func (k *Keys) storeChanges(label string, s *slotScan, changes map[string]change
 // forgetChanges deletes the changes whose result the cluster knows. The caller holds s.scanMu.
 func (k *Keys) forgetChanges(label string, s *slotScan) error {
 	state := k.h.State()
-	if err := k.follower.prune(state, k.h.Name()); err != nil || len(s.changes) == 0 {
+	if err := k.followed.prune(state, k.h.Name()); err != nil || len(s.changes) == 0 {
 		return err
 	}
 
@@ -79,10 +79,7 @@ func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, 
 
 	c, changing := s.changes[fp]
 	changing = changing && !known.CertsSince.After(c.Basis)
-	switch {
-	case h.Entry.IsZero():
-		return k.follower.Told(label, h)
-	case !changing && !known.Entry.IsZero() && h.Stored == known.Stored && h.Certs == known.Certs && h.Certificates == known.Certificates:
+	if !changing && !known.Entry.IsZero() && h.Stored == known.Stored && h.Certs == known.Certs && h.Certificates == known.Certificates {
 		h.Entry = known.Entry
 		return h
 	}
@@ -98,7 +95,7 @@ func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, 
 	case !listed:
 		e = goal.First(seen)
 	case known.Entry.IsZero():
-		e = goal.Upgrade(seen, k.follower.earlier(state.Keys[label], label, known, h))
+		e = goal.Upgrade(seen, k.followed.earlier(state.Keys[label], label, known, h))
 	default:
 		e = goal.Observe(lastReport(state, label, me, known).Entry.Decode(), seen)
 	}
@@ -124,11 +121,9 @@ func (s *slotScan) stores(digest string) bool {
 }
 
 // following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.scanMu.
-func (k *Keys) following(label string, s *slotScan, h fsm.Held) bool {
-	if c, changing := s.changes[h.Fingerprint]; changing {
-		return !c.To.Certified()
-	}
-	return h.Entry.IsZero() && k.follower.made(label, h)
+func (s *slotScan) following(h fsm.Held) bool {
+	c, changing := s.changes[h.Fingerprint]
+	return changing && !c.To.Certified()
 }
 
 // An Edit changes keys on a token so that they follow other nodes. The slot is not scanned until End is called.

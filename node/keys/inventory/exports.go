@@ -35,7 +35,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 		_, err = k.report(ctx, label, s, token)
 		retry.Wake(s.wake) // the next scan publishes the rest
 	}
-	return Listing{token, objects, k.h.State(), s.memo.Shelf().Next(objects, s.protocol)}, err
+	return Listing{token, objects, k.h.State(), s.memo.Shelf().Next(objects)}, err
 }
 
 // reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.scanMu.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -41,20 +40,8 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	}
 
 	after.Keys = after.Keys[:2]
-	known := keyforms.Held(before, 3)
+	known := keyforms.Held(before)
 	former := formerFingerprints(keyforms.Formerly(after))
-
-	held := keyforms.Held(after, 3)
-	former.keep(held, fsm.KeyListOf(known), 3)
-	for fp, h := range held {
-		if _, listed := known[fp]; !listed || h.Obstacle != coverage.ObstacleUpgrade || len(held) != 2 {
-			t.Errorf("beside an older program, one of %d keys is listed as %+v", len(held), h)
-		}
-	}
-	if k := after.Keys[0]; keyforms.ObstacleIn(k, 3) != coverage.ObstacleUpgrade || !keyforms.Newer(after, 3)[keyforms.Fingerprint(k)] ||
-		keyforms.ObstacleIn(k, fsm.Protocol) != "" {
-		t.Error("the key does not wait for the upgrade, or still does after it")
-	}
 
 	h := nodetest.Host(t)
 	apply := func(actor fsm.Actor, c fsm.Command) {
@@ -66,10 +53,9 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 
 	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: fsm.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
 	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
-	held = keyforms.Held(after, fsm.Protocol)
-	former.keep(held, fsm.KeyListOf(known), fsm.Protocol)
+	held := keyforms.Held(after)
 	reports, _ := h.State().Report("ca", h.Name(), maps.Values(held), slices.Collect(maps.Keys(known)), 0)
-	former.markIdentified(reports, fsm.Protocol)
+	former.markIdentified(reports)
 	apply(h.Self(), reports[0])
 	inv := h.State().Keys["ca"][h.Name()]
 	if _, deleted := inv.Gone[keyforms.Nameprint(before.Keys[2])]; !deleted || len(inv.Gone) != 1 || inv.List().Len() != 2 {

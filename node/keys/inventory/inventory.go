@@ -47,7 +47,7 @@ type Keys struct {
 	waiters atomic.Int32 // the number of requests that wait in AllReady
 
 	history  scanHistory
-	follower *Follower
+	followed *followedKeys
 	marks    *marks
 }
 
@@ -72,7 +72,6 @@ type slotScan struct {
 	generation uint64
 	epoch      uint64 // the epoch of the module's worker process
 	held       map[string]fsm.Held
-	newer      map[string]bool // keys that programs of an earlier protocol cannot import
 	formerly   formerFingerprints
 	ofDevice   deviceKeys
 	wipe       wipeWatch
@@ -116,12 +115,12 @@ type slotScan struct {
 
 // New returns the inventory of a node. Scans begin once Watch runs.
 func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
-	follower, err := newFollower(h.Store)
+	followed, err := readFollowedKeys(h.Store)
 	if err != nil {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
 	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*slotScan{},
-		intended: map[string]intention{}, history: newScanHistory(), follower: follower, marks: newMarks(h)}
+		intended: map[string]intention{}, history: newScanHistory(), followed: followed, marks: newMarks(h)}
 }
 
 // scanOf returns the scan of a slot, and creates it if there is none. The caller holds mu.
@@ -295,9 +294,8 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	s.rollback.own, _ = ownKey(objects)
 	before := s.held
 
-	s.held = s.memo.Held(objects, s.protocol)
+	s.held = s.memo.Held(objects)
 	s.comparison.Touch(s.memo.Changed()...)
-	s.newer = keyforms.Newer(objects, s.protocol)
 	s.loose = objects.Loose - objects.Unread // objects that could not be read may well be complete
 	s.gaps.note(objects, before, s.held)
 	s.listed.Store(nil)
@@ -306,9 +304,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	}
 
 	s.formerly = keyforms.Formerly(objects)
-	s.formerly.keep(s.held, k.h.State().Keys[label][k.h.Name()].List(), s.protocol)
 	s.ofDevice = deviceKeysIn(objects)
-	s.ofDevice.keep(s.held, k.h.State().Keys[label][k.h.Name()].List(), s.protocol)
 
 	s.unproved = map[string]bool{}
 	for _, key := range objects.Keys {
@@ -420,10 +416,10 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	s.agreed = s.agreed || (len(reports)+len(early) == 0 && len(s.held) == len(known))
 	reports, due := s.gaps.report(state, label, k.h.Name(), reports, now)
 	again = retry.Soonest(again, due)
-	s.formerly.markIdentified(reports, state.Protocol())
+	s.formerly.markIdentified(reports)
 	s.ofDevice.mark(reports)
 	k.markWiped(state, label, s, reports)
-	if err := k.marks.markDeleted(ctx, state, label, token, reports, func(h fsm.Held) bool { return k.following(label, s, h) }); err != nil {
+	if err := k.marks.markDeleted(ctx, state, label, token, reports, s.following); err != nil {
 		return again, err
 	}
 
@@ -436,7 +432,7 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 		return again, errors.Join(err, k.reportLosses(ctx, reports))
 	}
 
-	if err := k.addRevision(state, label, reports); err != nil {
+	if err := k.addRevision(label, reports); err != nil {
 		return again, err
 	}
 
@@ -461,16 +457,10 @@ func (k *Keys) forReport(state *fsm.State, reported *entries.Slot, label string,
 	if s.unproved[fp] && h.Obstacle == "" {
 		h.Obstacle = coverage.ObstacleNoProof
 	}
-	if s.newer[fp] && h.Obstacle == "" {
-		h.Obstacle = coverage.ObstacleUpgrade
-	}
 
 	h = k.history.held(label, h, now)
 	h = k.versioned(state, reported, label, s, h)
 	h = k.withPurpose(state, label, h, s.undecided[fp])
-	if state.Protocol() < coverage.ProtocolObstacles {
-		h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
-	}
 	return h
 }
 
@@ -525,6 +515,3 @@ func (k *Keys) reportData(ctx context.Context, label string, s *slotScan) error 
 
 // Obstruct remembers that a token refused to wrap a key, so that other nodes send it.
 func (k *Keys) Obstruct(slot, fp string, why error) { k.history.obstruct(slot, fp, why, time.Now()) }
-
-// Follower returns the record of the keys that were changed to match other nodes.
-func (k *Keys) Follower() *Follower { return k.follower }

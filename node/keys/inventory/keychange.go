@@ -121,10 +121,7 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 
 	same := coverage.SameTokens(s.Slots[slot])
 	offline := coverage.Offline(s.Slots[slot], k.h.Name(), k.seen)
-	var lookalikes []string
-	if s.Protocol() >= fsm.ProtocolLookalikes {
-		lookalikes = s.Slots[slot].Lookalikes()[k.h.Name()]
-	}
+	lookalikes := s.Slots[slot].Lookalikes()[k.h.Name()]
 
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	others = slices.DeleteFunc(others, func(other string) bool { return slices.Contains(lookalikes, other) })

@@ -14,9 +14,6 @@ import (
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
-// protocolKeyless is the first protocol in which nodes report certificates that belong to no key.
-const protocolKeyless = 4
-
 // keylessFor delays the report of a certificate without a key. Programs store and rename a key and its
 // certificates one after the other.
 const keylessFor = 2 * time.Second
@@ -36,7 +33,7 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 	state := k.h.State()
 	me := k.h.Name()
 	slot := state.Slots[label]
-	if _, seated := slot.Seats[me]; !seated || !slot.Takes(me) || s.protocol < protocolKeyless {
+	if _, seated := slot.Seats[me]; !seated || !slot.Takes(me) {
 		return again, nil
 	}
 	held, again := s.keyless.held(state, label, me, time.Now())

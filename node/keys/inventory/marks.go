@@ -248,7 +248,7 @@ func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 // write puts a new mark on a token, and records the keys that are there. Nothing is written while Keyferry's own key is being created.
 // current says that the last scan has seen the last mark. If that is gone now, the next scan must find out: a new mark would hide an old copy.
 func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known fsm.KeyList, current bool) (written bool, err error) {
-	before, err := k.list(ctx, token, m.h.State().Protocol())
+	before, err := k.list(ctx, token)
 	if err != nil {
 		return false, err
 	}
@@ -263,7 +263,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, err
 	}
 
-	after, err := k.list(ctx, token, m.h.State().Protocol())
+	after, err := k.list(ctx, token)
 	if err != nil {
 		return false, err
 	}
@@ -271,9 +271,8 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, errKeepsNoMark
 	}
 
-	protocol := m.h.State().Protocol()
-	was := keyforms.Held(before, protocol)
-	for fp, h := range keyforms.Held(after, protocol) {
+	was := keyforms.Held(before)
+	for fp, h := range keyforms.Held(after) {
 		if _, there := was[fp]; !there {
 			continue // the key may have been created after the mark
 		}
@@ -384,7 +383,7 @@ func (m *marks) keep(k *markedSlot, next mark) error {
 
 // list returns the objects of a token for a new mark, with current readings of Keyferry's own key and of the keys that the mark will add.
 // Where calls have a budget and the token still has this mark, it reads no other key again.
-func (k *markedSlot) list(ctx context.Context, token *hsm.Token, protocol int) (hsm.Objects, error) {
+func (k *markedSlot) list(ctx context.Context, token *hsm.Token) (hsm.Objects, error) {
 	if token.Module().CallBudget() == 0 {
 		return token.Objects(ctx, 0, true)
 	}
@@ -394,7 +393,7 @@ func (k *markedSlot) list(ctx context.Context, token *hsm.Token, protocol int) (
 		return objects, err
 	}
 
-	held := keyforms.Held(objects, protocol)
+	held := keyforms.Held(objects)
 	var refs []hsm.Ref
 	for _, key := range objects.Keys {
 		h, listed := held[keyforms.Fingerprint(key)]
@@ -453,7 +452,7 @@ func (m *marks) deleted(ctx context.Context, s *fsm.State, label string, token *
 		return nil, nil
 	}
 
-	held := keyforms.Held(objects, s.Protocol())
+	held := keyforms.Held(objects)
 	known := s.Keys[label][m.h.Name()].List().Map()
 	var list []string
 	for _, fp := range prints {

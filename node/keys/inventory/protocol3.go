@@ -1,5 +1,5 @@
-// This file keeps a node from reporting its own changes to a key's names and certificates as new ones. It is for clusters in which
-// some node still speaks protocol 3; later protocols use entries.go.
+// This file gives a first entry to keys that were last listed in protocol 3; see entries.go. Nodes of that protocol stored a record
+// whenever they changed a key to match another node, so that their own change did not count as a new one.
 
 package inventory
 
@@ -15,14 +15,12 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A Follower remembers the keys that were changed to match another node. Their token may not store the change exactly, and
-// scans see intermediate states; neither must be reported as a change that others follow.
-type Follower struct {
+// followedKeys has the records of the keys that were changed to match another node. Their token may not have stored the change exactly.
+type followedKeys struct {
 	store *store.Store
 
 	mu   sync.Mutex
 	like map[heldKey]followed
-	busy map[heldKey]bool // being changed just now
 	void map[heldKey]bool // obsolete records, which prune deletes from the store
 }
 
@@ -37,8 +35,8 @@ type followed struct {
 
 func (f followed) id() string { return f.Slot + "/" + f.Key }
 
-func newFollower(s *store.Store) (*Follower, error) {
-	f := &Follower{store: s, like: map[heldKey]followed{}, busy: map[heldKey]bool{}, void: map[heldKey]bool{}}
+func readFollowedKeys(s *store.Store) (*followedKeys, error) {
+	f := &followedKeys{store: s, like: map[heldKey]followed{}, void: map[heldKey]bool{}}
 	list, err := store.All[followed](s, store.Followed)
 	for _, l := range list {
 		f.like[heldKey{l.Slot, l.Key}] = l
@@ -46,58 +44,8 @@ func newFollower(s *store.Store) (*Follower, error) {
 	return f, err
 }
 
-// Begin records the keys that are being changed to match another node, by fingerprint.
-func (f *Follower) Begin(slot string, to map[string]fsm.Held) error {
-	for fp, h := range to {
-		l := followed{Slot: slot, Key: fp, Like: h.Stored, Since: h.StoredSince}
-		if err := f.store.Put(store.Followed, l.id(), l); err != nil {
-			return err
-		}
-		f.mu.Lock()
-		f.like[heldKey{slot, fp}] = l
-		f.busy[heldKey{slot, fp}] = true
-		delete(f.void, heldKey{slot, fp})
-		f.mu.Unlock()
-	}
-	return nil
-}
-
-// End records the results. A key whose change failed is reported as it was, so that it is tried again.
-func (f *Follower) End(slot string, was, is map[string]fsm.Held, failed map[string]bool) error {
-	var errs []error
-	for fp := range was {
-		k := heldKey{slot, fp}
-		f.mu.Lock()
-		l := f.like[k]
-		f.mu.Unlock()
-
-		l.Is = is[fp].Stored
-		if failed[fp] {
-			l.Like = was[fp].Stored
-			l.Since = was[fp].StoredSince
-		}
-
-		errs = append(errs, f.store.Put(store.Followed, l.id(), l))
-		f.mu.Lock()
-		f.like[k] = l
-		delete(f.busy, k)
-		f.mu.Unlock()
-	}
-
-	return errors.Join(errs...)
-}
-
-// made reports whether a key is still as this node has changed it.
-func (f *Follower) made(slot string, h fsm.Held) bool {
-	k := heldKey{slot, h.Fingerprint}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	l, follows := f.like[k]
-	return follows && (f.busy[k] || l.Is == "" || l.Is == h.Stored)
-}
-
-// Told returns a key as it is reported to the cluster.
-func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
+// told returns a key as a node of protocol 3 would report it.
+func (f *followedKeys) told(slot string, h fsm.Held) fsm.Held {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -106,10 +54,10 @@ func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 	switch {
 	case !follows || h.Stored == "":
 		return h
-	case l.Is == "" && !f.busy[k]:
+	case l.Is == "":
 		l.Is = h.Stored
 		f.like[k] = l
-	case l.Is != h.Stored && !f.busy[k]: // a program has changed it since
+	case l.Is != h.Stored: // a program has changed it since
 		delete(f.like, k)
 		f.void[k] = true
 		return h
@@ -122,12 +70,12 @@ func (f *Follower) Told(slot string, h fsm.Held) fsm.Held {
 
 // prune deletes the records that no report needs any longer: those of keys that are gone, that have an entry, or that the cluster
 // lists as the token has them.
-func (f *Follower) prune(s *fsm.State, node string) error {
+func (f *followedKeys) prune(s *fsm.State, node string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for k, l := range f.like {
 		h, listed := s.Keys[k.slot][node].List().Lookup(k.fingerprint)
-		if !f.busy[k] && (!listed || !h.Entry.IsZero() || (h.Stored == l.Is && h.Stored == cmp.Or(l.Like, l.Is))) {
+		if !listed || !h.Entry.IsZero() || (h.Stored == l.Is && h.Stored == cmp.Or(l.Like, l.Is)) {
 			delete(f.like, k)
 			f.void[k] = true
 		}
@@ -150,8 +98,8 @@ func (f *Follower) prune(s *fsm.State, node string) error {
 }
 
 // earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
-func (f *Follower) earlier(held map[string]fsm.Inventory, slot string, known, h fsm.Held) reconcile.Legacy {
-	changed := known.Stored != "" && f.Told(slot, h).Stored != known.Stored
+func (f *followedKeys) earlier(held map[string]fsm.Inventory, slot string, known, h fsm.Held) reconcile.Legacy {
+	changed := known.Stored != "" && f.told(slot, h).Stored != known.Stored
 	was := reconcile.Legacy{
 		// Otherwise the token has not kept the change that it copied from another node.
 		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored),

@@ -22,11 +22,11 @@ func (k *Keys) Intend(fingerprint, kind string) {
 }
 
 // intendedFor returns the purpose from Intend that the cluster does not have yet, or "".
-func (k *Keys) intendedFor(s *fsm.State, label, fingerprint string) string {
+func (k *Keys) intendedFor(label, fingerprint string) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	in := k.intended[fingerprint]
-	if in.reported[label] && s.Protocol() >= fsm.ProtocolPurposes {
+	if in.reported[label] {
 		return ""
 	}
 	return in.kind
@@ -45,7 +45,6 @@ func (k *Keys) markIntended(label string) {
 }
 
 // withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
-// Before fsm.ProtocolPurposes a report replaces the purpose, so it has to repeat what the cluster knows.
 func (k *Keys) withPurpose(s *fsm.State, label string, h fsm.Held, undecided bool) fsm.Held {
 	if h.Class != fsm.PrivateKey {
 		return h
@@ -53,31 +52,10 @@ func (k *Keys) withPurpose(s *fsm.State, label string, h fsm.Held, undecided boo
 
 	certified := h.Certificates > 0 && (!undecided || h.Use != "")
 	if !certified {
-		h.Use = keyforms.Stricter("", k.intendedFor(s, label, h.Fingerprint))
+		h.Use = keyforms.Stricter("", k.intendedFor(label, h.Fingerprint))
 	}
 	if !s.Keys[label][k.h.Name()].List().Has(h.Fingerprint) && k.Carried != nil && s.LastKnown(label, "", h.Fingerprint).Fingerprint == "" {
 		h.Use = keyforms.Stricter(h.Use, k.Carried(label, h.Fingerprint))
 	}
-	if s.Protocol() >= fsm.ProtocolPurposes {
-		return h
-	}
-
-	// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
-	switch known, listed := s.Keys[label][k.h.Name()].List().Lookup(h.Fingerprint); {
-	case listed && (!certified || known.Certs == h.Certs):
-		h.Use = keyforms.Stricter(h.Use, known.Use)
-	case !listed && (!certified || !heldIn(s.Keys[label], h.Fingerprint)):
-		h.Use = keyforms.Stricter(h.Use, s.KeyKind(label, h.Fingerprint))
-	}
 	return h
-}
-
-// heldIn reports whether some node has a key.
-func heldIn(held map[string]fsm.Inventory, fingerprint string) bool {
-	for _, inv := range held {
-		if inv.List().Has(fingerprint) {
-			return true
-		}
-	}
-	return false
 }

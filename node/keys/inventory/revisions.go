@@ -115,7 +115,7 @@ func (m *marks) postponeRevision(label string, last *markedSlot) {
 func (k *Keys) reportRevision(ctx context.Context, label string) error {
 	state := k.h.State()
 	r := &fsm.ReportKeys{Slot: label}
-	if err := k.addRevision(state, label, []*fsm.ReportKeys{r}); err != nil {
+	if err := k.addRevision(label, []*fsm.ReportKeys{r}); err != nil {
 		return err
 	}
 
@@ -127,9 +127,9 @@ func (k *Keys) reportRevision(ctx context.Context, label string) error {
 }
 
 // addRevision gives reports the node's current revision.
-func (k *Keys) addRevision(state *fsm.State, label string, reports []*fsm.ReportKeys) error {
+func (k *Keys) addRevision(label string, reports []*fsm.ReportKeys) error {
 	last, err := k.marks.of(label)
-	if err != nil || state.Protocol() < fsm.ProtocolRevisions {
+	if err != nil {
 		return err
 	}
 

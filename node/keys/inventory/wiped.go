@@ -32,9 +32,6 @@ func (k *Keys) markWiped(state *fsm.State, label string, s *slotScan, reports []
 	if err != nil {
 		k.h.Log.Warn("the record of a token's transport key cannot be read or stored", "slot", label, "error", err)
 	}
-	if state.Protocol() < fsm.ProtocolWiped {
-		return
-	}
 
 	for _, r := range reports {
 		for _, fp := range r.Remove {

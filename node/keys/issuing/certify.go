@@ -111,9 +111,6 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if err != nil {
 		return h, nil, err
 	}
-	if err := h.checkCanStore(); err != nil {
-		return h, nil, err
-	}
 	if h, err = h.withPredecessor(ctx, o.Like); err != nil {
 		return h, nil, err
 	}

@@ -109,17 +109,6 @@ func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	return state.ChangesPurpose(slot, fingerprint, kind) || ((len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind)
 }
 
-// checkPurpose refuses a change of purpose whose approvals the cluster cannot ask for.
-func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
-	policy, found := i.h.State().UnenforcedPolicy(act.Name)
-	if found && (act.Name == "certificate.import" || act.Name == "certificate.issue") &&
-		slices.ContainsFunc(act.Kinds, func(kind string) bool { return i.changesPurpose(slot, act.Key.Fingerprint, kind) }) {
-		return acts.Refuse("this certificate changes what the key is for, which needs approval under the policy on %s. "+
-			"That cannot be requested while a node runs an older program: upgrade all nodes first", policy)
-	}
-	return nil
-}
-
 // consequences returns what the user has to confirm before c replaces the key's certificate.
 // earlier says that c is one of the key's own earlier certificates, which is put back.
 func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certificate, earlier bool) (list []string, err error) {

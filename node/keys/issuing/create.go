@@ -167,7 +167,6 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 func (i *Issuing) accept(ctx context.Context, actor fsm.Actor, made Created) {
 	accept := &fsm.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
 		Reason: "It was created as not extractable.", NoBackup: true, Backup: fsm.BackupNone}
-	i.h.State().Spare(accept)
 	if _, err := i.h.Cluster.Apply(ctx, accept, actor); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)
 	}

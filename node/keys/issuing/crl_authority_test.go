@@ -14,7 +14,7 @@ func withKeyID(s *fsm.State, id byte) {
 }
 
 func TestCRLIsDueWhenTheKeyIDChanges(t *testing.T) {
-	s := stateWithCA(t, fsm.Protocol)
+	s := stateWithCA(t)
 	signHere(t, s, 90)
 	l := s.CRLs["key"]
 	l.Settings.Days = 365
@@ -27,7 +27,7 @@ func TestCRLIsDueWhenTheKeyIDChanges(t *testing.T) {
 }
 
 func TestEntryOfAnotherCAWithTheSameName(t *testing.T) {
-	s := stateWithCA(t, fsm.Protocol)
+	s := stateWithCA(t)
 	importInto(t, s, Importing{File: oldList{number: 7, entries: map[int64]int{1: 1}}.der(t)})
 	withKeyID(s, 2)
 

@@ -50,7 +50,7 @@ func TestHoldsAfterKeyferryHasSigned(t *testing.T) {
 		"sign own hold":                true,
 		"earlier sign hold sign first": true,
 	} {
-		s := stateWithCA(t, fsm.Protocol)
+		s := stateWithCA(t)
 		var own [][]byte
 		for step := range strings.FieldsSeq(steps) {
 			if step == "sign" {
@@ -69,7 +69,7 @@ func TestHoldsAfterKeyferryHasSigned(t *testing.T) {
 }
 
 func TestOwnCRLIsNotShownAsImported(t *testing.T) {
-	s := stateWithCA(t, fsm.Protocol)
+	s := stateWithCA(t)
 	own := signHere(t, s, 90)
 	l := s.CRLs["key"]
 	l.Paused = true
@@ -85,7 +85,7 @@ func TestAutomaticRenewalWaitsForADelta(t *testing.T) {
 	base := oldList{number: 7, more: []pkix.Extension{{Id: []int{2, 5, 29, 46}, Value: []byte{0x30, 0}}}}.der(t)
 	delta := oldList{number: 8, more: []pkix.Extension{{Id: []int{2, 5, 29, 27}, Value: []byte{2, 1, 7}}}}.der(t)
 	for waits, file := range map[bool][]byte{true: base, false: slices.Concat(base, delta)} {
-		s := stateWithCA(t, fsm.Protocol)
+		s := stateWithCA(t)
 		said := importInto(t, s, Importing{File: file})
 		if s.CRLs["key"].Current.Scoped != waits {
 			t.Errorf("it should wait: %t; the import says %s", waits, said)
@@ -95,20 +95,18 @@ func TestAutomaticRenewalWaitsForADelta(t *testing.T) {
 
 func TestAutomaticRenewalWaitsForEachPart(t *testing.T) {
 	point := []pkix.Extension{{Id: []int{2, 5, 29, 28}, Value: []byte{0x30, 7, 0xa0, 5, 0xa0, 3, 0x86, 1, 'a'}}}
-	const waits, refused = "Automatic renewal waits", "refused: nothing was imported: a CRL in the file may be one of several parts"
+	const waits = "Automatic renewal waits"
 	for name, c := range map[string]struct {
-		list     oldList
-		protocol int
-		says     string
+		list oldList
+		says string
 	}{
-		"an earlier part":                 {oldList{number: 7, more: point}, fsm.Protocol, waits},
-		"an earlier list with a delta":    {oldList{number: 7, more: []pkix.Extension{{Id: []int{2, 5, 29, 46}, Value: []byte{0x30, 0}}}}, fsm.Protocol, waits},
-		"a part with another name":        {oldList{number: 91, more: point, name: " 2"}, fsm.Protocol, waits},
-		"an earlier full list":            {oldList{number: 7}, fsm.Protocol, "is a later one, and stays"},
-		"an earlier part, with old nodes": {oldList{number: 7, more: point}, fsm.ProtocolLongCRLs, refused},
-		"a later part, with old nodes":    {oldList{number: 91, more: point}, fsm.ProtocolLongCRLs, waits},
+		"an earlier part":              {oldList{number: 7, more: point}, waits},
+		"an earlier list with a delta": {oldList{number: 7, more: []pkix.Extension{{Id: []int{2, 5, 29, 46}, Value: []byte{0x30, 0}}}}, waits},
+		"a part with another name":     {oldList{number: 91, more: point, name: " 2"}, waits},
+		"an earlier full list":         {oldList{number: 7}, "is a later one, and stays"},
+		"a later part":                 {oldList{number: 91, more: point}, waits},
 	} {
-		s := stateWithCA(t, c.protocol)
+		s := stateWithCA(t)
 		l := s.CRLs["key"]
 		l.Settings.Automatic = true
 		s.CRLs["key"] = l

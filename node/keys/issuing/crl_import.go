@@ -94,21 +94,13 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 	}
 
 	cmd := d.command(of)
-	s.Spare(&cmd.List)
-	if s.Protocol() < fsm.ProtocolCRLHistory {
-		cmd.Scope = ""
-		cmd.Partial = false
-	}
 
 	merged, err := cmd.Merged(s, s.Index+1, now)
 	if err == nil {
-		cmd.Changes = d.changes(merged, s.Protocol())
+		cmd.Changes = d.changes(merged)
 		merged, err = cmd.Merged(s, s.Index+1, now)
 	}
-	if s.Protocol() < fsm.ProtocolLongCRLs && errors.Is(err, fsm.Full) {
-		err = fmt.Errorf("%w, or upgrade all nodes, which allows %d", err, fsm.MaxImported)
-	}
-	if err = cmp.Or(err, s.Follows(cmd), d.checkRenewalWaits(merged)); err != nil {
+	if err != nil {
 		return nil, Review{}, err
 	}
 
@@ -144,16 +136,6 @@ func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
 // isPartial reports whether another list may have entries that l lacks.
 func (d crlImport) isPartial(l foundCRL) bool { return l.Scope != "" || d.lacksDelta(l) }
 
-// checkRenewalWaits refuses a partial list if a node could sign the next one without the other parts. That is only so while an older
-// member keeps the record from remembering the import.
-func (d crlImport) checkRenewalWaits(after fsm.CRL) error {
-	if !after.Settings.Automatic || after.MayLackParts() || !slices.ContainsFunc(d.lists, d.isPartial) {
-		return nil
-	}
-	return fsm.Errorf(fsm.Upgrade, "nothing was imported: a CRL in the file may be one of several parts, and until all nodes are upgraded, "+
-		"automatic renewal would not wait for the others. Switch automatic renewal off until you have imported all parts")
-}
-
 // lacksDelta reports whether a full list names a delta list, and the file has no later list.
 func (d crlImport) lacksDelta(l foundCRL) bool {
 	return l.HasDelta && l.Base == nil && !slices.ContainsFunc(d.lists, func(o foundCRL) bool { return o.Scope == l.Scope && o.compare(l) > 0 })
@@ -171,8 +153,8 @@ func strength(r fsm.Revocation) int {
 }
 
 // changes returns the entries that must be added to merged, or altered in it, so that it reflects all lists together. merged is the record
-// after the import of the new current list alone. Before fsm.ProtocolLongCRLs, entries can only be added.
-func (d crlImport) changes(merged fsm.CRL, protocol int) (changes []fsm.Revocation) {
+// after the import of the new current list alone.
+func (d crlImport) changes(merged fsm.CRL) (changes []fsm.Revocation) {
 	type claim struct {
 		fsm.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
@@ -198,7 +180,7 @@ func (d crlImport) changes(merged fsm.CRL, protocol int) (changes []fsm.Revocati
 	}
 
 	for _, l := range d.lists {
-		if protocol >= fsm.ProtocolCRLHistory && d.record.SignedHere(l.signed.DER) { // the record has its entries, or later ones
+		if d.record.SignedHere(l.signed.DER) { // the record has its entries, or later ones
 			continue
 		}
 		for _, r := range l.entries.Revocations {
@@ -212,8 +194,8 @@ func (d crlImport) changes(merged fsm.CRL, protocol int) (changes []fsm.Revocati
 		r, has := merged.Revocation(serial)
 		differs := r.Reason != want.Reason && (r.Reason == fsm.ReasonHold || want.news)
 		// The release of a hold that the record lacks is remembered, so that an earlier list cannot add the hold later.
-		adds := want.Reason != fsm.ReasonRelease || (protocol >= fsm.ProtocolCRLHistory && !merged.HoldEnded(want.Revocation))
-		if (!has && adds) || (has && differs && protocol >= fsm.ProtocolLongCRLs) {
+		adds := want.Reason != fsm.ReasonRelease || !merged.HoldEnded(want.Revocation)
+		if (!has && adds) || (has && differs) {
 			changes = append(changes, want.Revocation)
 		}
 	}

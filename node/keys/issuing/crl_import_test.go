@@ -50,14 +50,14 @@ func (l oldList) der(t *testing.T) []byte {
 	return der
 }
 
-func stateWithCA(t *testing.T, protocol int) *fsm.State {
+func stateWithCA(t *testing.T) *fsm.State {
 	t.Helper()
 	public, err := x509.MarshalPKIXPublicKey(seededKey(0).Public())
 	list, other := certs.ParseCRL(oldList{}.der(t))
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
-	return &fsm.State{Index: 1, Nodes: map[string]fsm.Node{"node1": {Protocol: protocol}}, CRLs: map[string]fsm.CRL{
+	return &fsm.State{Index: 1, Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}}, CRLs: map[string]fsm.CRL{
 		"key": {Slot: "CA", Key: "key", Settings: fsm.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
 }
 
@@ -94,7 +94,6 @@ func TestImportAccountsForEachList(t *testing.T) {
 	for name, c := range map[string]struct {
 		files      []file
 		otherName  bool
-		older      bool   // a node has protocol 5
 		want, says string // serial=reason, with * if the current list lacks it, and the next number
 	}{
 		"two copies of a CA": {files: []file{{{number: 8, entries: entries{1: final}}, {number: 7, entries: entries{2: final}}}},
@@ -121,20 +120,14 @@ func TestImportAccountsForEachList(t *testing.T) {
 			says:  "Left out: the delta",
 		},
 		"no release by another name": {files: []file{{held, renamed}}, otherName: true, want: "1=6 2=1* 9", says: "stay on hold: 1"},
-		"with an older node":         {files: []file{{held}, {{number: 8}}}, older: true, want: "1=6* 9", says: "stay on hold: 1"},
-		"two with an older node": {files: []file{{{number: 8}, {number: 7, entries: entries{2: final}}}}, older: true,
-			want: "1", says: "must be upgraded"},
-		"another name":           {files: []file{{renamed}}, want: "1", says: "refused: the CRL 8 of 2026-12-28 04:00 UTC has this key's signature"},
-		"another name, accepted": {files: []file{{renamed}}, otherName: true, want: "2=1* 9", says: "names the issuer CN=CA 2"},
-		"another key":            {files: []file{{{number: 7}, {number: 8, key: 1, name: " 2"}}}, want: "8", says: "1 CRL that this key has not signed, of CN=CA 2"},
-		"an unknown extension":   {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
-		"from the future":        {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
+		"another name":               {files: []file{{renamed}}, want: "1", says: "refused: the CRL 8 of 2026-12-28 04:00 UTC has this key's signature"},
+		"another name, accepted":     {files: []file{{renamed}}, otherName: true, want: "2=1* 9", says: "names the issuer CN=CA 2"},
+		"another key":                {files: []file{{{number: 7}, {number: 8, key: 1, name: " 2"}}}, want: "8", says: "1 CRL that this key has not signed, of CN=CA 2"},
+		"an unknown extension":       {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
+		"from the future":            {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
 	} {
-		s := stateWithCA(t, fsm.Protocol)
+		s := stateWithCA(t)
 		said := ""
-		if c.older {
-			s = stateWithCA(t, fsm.ProtocolCRLs)
-		}
 
 		for _, lists := range c.files {
 			in := Importing{OtherName: c.otherName}
@@ -175,29 +168,9 @@ func TestImportNamesOtherObjects(t *testing.T) {
 		"as an archive has":                         slices.Concat([]byte("PK\x03\x04"), CRLPEM(der), []byte("PK\x03\x04")),
 		"20001 entries, and an import allows 20000": long.der(t),
 	} {
-		if said := importInto(t, stateWithCA(t, fsm.Protocol), Importing{File: file}); !strings.Contains(said, says) {
+		if said := importInto(t, stateWithCA(t), Importing{File: file}); !strings.Contains(said, says) {
 			t.Errorf("got %s, want %s", said, says)
 		}
-	}
-}
-
-func TestHoldIsReleasedWithAnOlderNode(t *testing.T) {
-	s := stateWithCA(t, fsm.ProtocolLongCRLs)
-	held := oldList{number: 7, entries: map[int64]int{1: fsm.ReasonHold}}
-	importInto(t, s, Importing{File: held.der(t)})
-	l := s.CRLs["key"]
-	l.Current.DER = oldList{number: 99, entries: held.entries}.der(t)
-	l.Current.Imported = false
-	l.Current.ThisUpdate = importTime
-	s.CRLs["key"] = l
-	release := oldList{number: 8}.der(t)
-	if said := importInto(t, s, Importing{File: release}); !strings.Contains(said, "stay on hold: 1") {
-		t.Errorf("alone: %s", said)
-	}
-
-	result := importInto(t, s, Importing{File: slices.Concat(held.der(t), release)})
-	if len(s.CRLs["key"].Revocations) > 0 {
-		t.Errorf("together: %s", result)
 	}
 }
 
@@ -216,7 +189,7 @@ func TestChainRevoked(t *testing.T) {
 }
 
 func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
-	s := stateWithCA(t, fsm.Protocol)
+	s := stateWithCA(t)
 	record := s.CRLs["key"]
 	record.Paused = true
 	s.CRLs["key"] = record
@@ -232,7 +205,7 @@ func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 
 func TestImportLimitsTheFile(t *testing.T) {
 	file := append(CRLPEM(oldList{number: 7}.der(t)), bytes.Repeat([]byte("\n"), MaxCRLFile)...)
-	if says := importInto(t, stateWithCA(t, fsm.Protocol), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
+	if says := importInto(t, stateWithCA(t), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
 		t.Error(says)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -171,10 +170,6 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 	}
 
 	begin.Revokes.Entry = cmd.Entry
-	if err := s.Follows(begin); err != nil {
-		return d, v, fmt.Errorf("%w; until then, revoke the certificate and sign the CRL one after the other", err)
-	}
-
 	after, err := begin.Revoked(s, fsm.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
 	if err != nil {
 		return d, v, err

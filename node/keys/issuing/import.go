@@ -103,9 +103,6 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	if err := h.checkCanStore(); err != nil {
-		return err
-	}
 	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
 		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
 			Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})

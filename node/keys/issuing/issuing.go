@@ -78,9 +78,6 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 
 	act.Permission = cmp.Or(act.Permission, fsm.MayManageKeys)
 	act.Object = "slot/" + slot
-	if err := i.checkPurpose(slot, act); err != nil {
-		return err
-	}
 
 	report := sync.OnceFunc(func() {
 		if err := i.slots.Look(context.WithoutCancel(ctx), slot); err != nil { // the next listing reports it

@@ -100,9 +100,6 @@ func (i *Issuing) checkPlaceholder(h tokenKey, o Order) error {
 		return invalid("a placeholder has no purpose, issuer, validity or other contents: leave out everything but its name")
 	}
 
-	if i.h.State().Protocol() < fsm.ProtocolPurposes {
-		return acts.Refuse("a node with an older program would change the purpose of a key with a placeholder: upgrade all nodes first")
-	}
 	if h.placeholder != nil && h.current() != strings.ToLower(o.Replaces) {
 		return acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done: the key already has a placeholder"})
 	}

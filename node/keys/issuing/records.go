@@ -11,14 +11,13 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // The cluster keeps what tokens do not: earlier certificates, pending requests, and certificates that were signed for others.
-// While a member's program is too old for that, each node keeps its own records.
+// Earlier versions kept such records on each node. They are still read, and move to the cluster with the next one of their kind.
 
 // Kept is a certificate that a key has had or has issued.
 type Kept struct {
@@ -55,17 +54,9 @@ func (i *Issuing) local(slot, fingerprint string) (fsm.CertificateRecords, error
 
 // keep adds a record for a key, within an act.
 func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
-	state := i.h.State()
 	list, err := i.local(r.Slot, r.Key)
 	if err != nil {
 		return err
-	}
-
-	if state.Protocol() < fsm.ProtocolRecords || (r.As == fsm.KeptFalseIssuer && state.Protocol() < fsm.ProtocolFalseIssuers) {
-		act, _ := state.Recording(i.h.Name(), r)
-		r.Time = i.h.Now().UTC()
-		r.By = act.Actor.String()
-		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, list.With(r))
 	}
 
 	// Move local records of this kind to the cluster.
@@ -112,20 +103,9 @@ func (i *Issuing) keepEarlier(ctx context.Context, h tokenKey, der []byte, next 
 
 // keepLatest records the certificate that has just replaced another, in case the key is lost before the next backup. A failure is only logged.
 func (i *Issuing) keepLatest(ctx context.Context, h tokenKey, chain []*certs.Certificate) {
-	if i.h.State().Protocol() < fsm.ProtocolLatest {
-		return
-	}
 	if err := i.keep(ctx, h.record(fsm.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
 		i.h.Log.Warn("a new certificate was not added to the history", "key", h.key.Name(), "error", err)
 	}
-}
-
-// checkCanStore refuses a certificate that neither the token nor the cluster can keep.
-func (h tokenKey) checkCanStore() error {
-	if h.objects.Unkept.Certificates && h.node.h.State().Protocol() < fsm.ProtocolRecords {
-		return acts.Refuse("the device of slot %q cannot store certificates, and the cluster keeps them only once all nodes are upgraded", h.slot)
-	}
-	return nil
 }
 
 // keepCurrent records the certificate of a key whose token cannot store it, with its issuers. If a certificate on the token has displaced the
@@ -147,9 +127,6 @@ func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) e
 // recordAwaitingCertificate records that a key awaits a certificate, for a token that cannot store certificates. A failure only loses the
 // reminder.
 func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
-	if i.h.State().Protocol() < fsm.ProtocolRecords {
-		return
-	}
 	if err := i.keep(ctx, h.record(fsm.KeptCurrent)); err != nil {
 		i.h.Log.Warn("it was not recorded that a key needs a certificate", "key", h.key.Name(), "error", err)
 	}
@@ -171,12 +148,9 @@ func (h tokenKey) notOnToken() bool {
 // The certificate must not be stored or handed out if this fails.
 func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
 	r := by.record(fsm.KeptIssued, withIssuers(c.Raw, by.chain)...)
-	if i.h.State().Protocol() >= fsm.ProtocolCRLs {
-		issued := issuedRecord(r.Slot, r.Key, c, time.Time{})
-		i.h.State().Spare(&issued)
-		if err := (CRLs{i}).report(ctx, &fsm.RecordIssued{Certificate: issued}); err != nil {
-			return err
-		}
+	issued := issuedRecord(r.Slot, r.Key, c, time.Time{})
+	if err := (CRLs{i}).report(ctx, &fsm.RecordIssued{Certificate: issued}); err != nil {
+		return err
 	}
 	return i.keep(ctx, r)
 }

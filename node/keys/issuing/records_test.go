@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -173,63 +174,41 @@ func TestIssuerAlone(t *testing.T) {
 	}
 }
 
-// altered stands in for a cluster with an older member or without a leader.
-type altered struct {
-	acts.Replica
-	state func(*fsm.State)
-	fails bool
-}
+// A recordless cluster has no leader when a certificate is to be recorded.
+type recordless struct{ acts.Replica }
 
-func (a altered) State() *fsm.State {
-	s := *a.Replica.State()
-	if a.state != nil {
-		a.state(&s)
-	}
-	return &s
-}
-
-func (a altered) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
-	if _, keeps := cmd.(*fsm.KeepCertificate); keeps && a.fails {
+func (a recordless) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+	if _, keeps := cmd.(*fsm.KeepCertificate); keeps {
 		return 0, fsm.NoLeader
 	}
 	return a.Replica.Apply(ctx, cmd, actor)
 }
 
-func TestRecordsInAnOlderCluster(t *testing.T) {
+// Earlier versions kept records on the node. They are shown, and move to the cluster with the next one.
+func TestLocalRecords(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
 	root := newCA(t, "Root", nil)
 	current := m.h.Cluster
-	var policies map[string]fsm.Policy
-	m.h.Cluster = altered{current, func(s *fsm.State) {
-		s.Nodes = map[string]fsm.Node{"node1": {Protocol: 3}}
-		s.Policies = policies
-	}, true}
+	m.imports(m.signedBy(root, nil))
 
-	first := m.imports(m.signedBy(root, nil)).Chain[0]
-	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 1 || !s.Earlier[0].Local || s.Earlier[0].SHA256 != first.SHA256 {
+	first := m.signedBy(root, nil)
+	stored := fsm.CertificateRecords{{Slot: "CA", Key: m.key, As: fsm.KeptEarlier, DER: [][]byte{first.Raw}}}
+	if err := m.h.Store.Put(store.Certificates, "CA/"+m.key, stored); err != nil {
+		t.Fatal(err)
+	}
+	if s := m.status(t, m.key); len(s.Earlier) != 1 || !s.Earlier[0].Local {
 		t.Fatalf("earlier: %+v", s.Earlier)
 	}
 
-	policies = map[string]fsm.Policy{"signing.add": {}}
-	responder := m.signedBy(root, func(c *x509.Certificate) {
-		c.IsCA = false
-		c.MaxPathLen = 0
-		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}
-	})
-
-	if err := m.try(Consent{Confirm: true}, responder); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "upgrade all nodes") {
-		t.Errorf("a change of purpose under a policy: %v", err)
-	}
-
-	m.h.Cluster = altered{current, nil, true}
+	m.h.Cluster = recordless{current}
 	before := m.status(t, m.key).Chain[0].SHA256
 	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, fsm.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
 		t.Errorf("a certificate was replaced without a record: %v", err)
 	}
 	m.h.Cluster = current
-	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 2 || s.Earlier[1].Local || s.Earlier[1].SHA256 != first.SHA256 {
-		t.Errorf("after the upgrade: %+v", s.Earlier)
+	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 2 || s.Earlier[1].Local || s.Earlier[1].SHA256 != keyforms.Digest(first.Raw) {
+		t.Errorf("after the next record: %+v", s.Earlier)
 	}
 }
 

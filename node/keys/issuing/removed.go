@@ -10,8 +10,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
-	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -24,20 +22,6 @@ func (i *Issuing) Removed(o hsm.Objects, stored hsm.Certificate) *fsm.RemovedCer
 		issuers = tokenKey{node: i, objects: o}.chainOf(c, nil).Certificates[1:]
 	}
 	return &fsm.RemovedCertificate{DER: withIssuers(stored.DER, issuers), Label: []byte(text.Clip(stored.Label, hsm.MaxLabel, ""))}
-}
-
-// KeepRemoved records on this node a certificate that a client is about to remove. It is for clusters before fsm.ProtocolRemoved.
-func (i *Issuing) KeepRemoved(by fsm.Actor, slot, fingerprint string, c fsm.RemovedCertificate) error {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	list, err := i.local(slot, fingerprint)
-	if err != nil {
-		return err
-	}
-	if list, err = list.WithRemoved(c.Record(slot, fingerprint, by, i.h.Now().UTC())); err != nil {
-		return acts.Refuse("%s has no room to keep another certificate of this key: upgrade all nodes, so that the cluster keeps them", i.h.Name())
-	}
-	return i.h.Store.Put(store.Certificates, slot+"/"+fingerprint, list)
 }
 
 // storeImported is store within an import. If a program has removed the certificate and left the key without one, the other nodes are
@@ -65,7 +49,7 @@ func (h tokenKey) storeImported(ctx context.Context, actor fsm.Actor, chain []*c
 // wasDeleted reports whether this node has seen a certificate of the key disappear from its token.
 func (h tokenKey) wasDeleted(c *certs.Certificate) bool {
 	held := h.node.h.State().Keys[h.slot][h.node.h.Name()].List().Get(keyforms.Fingerprint(h.key))
-	return h.node.h.State().Protocol() >= fsm.ProtocolRemoved && slices.Contains(held.CertsGone.List(), c.SHA256()[:fsm.CertDigest])
+	return slices.Contains(held.CertsGone.List(), c.SHA256()[:fsm.CertDigest])
 }
 
 // orderBack has the nodes with other tokens store a certificate for the key, and then remove the replaced ones, which are given by their SHA-256.

@@ -24,9 +24,6 @@ func TestEd25519IsCopiedUnlessModuleCannot(t *testing.T) {
 	if got := Obstacle(k); got != "" {
 		t.Errorf("obstacle %q", got)
 	}
-	if v := Packaged(Known(k, protocolPackages-1)).Version(); v != 1 {
-		t.Errorf("older programs get its certificates in format %d", v)
-	}
 	k.NoWrap = true
 	if got := Obstacle(k); got != coverage.ObstacleType {
 		t.Errorf("with a module that cannot wrap it: obstacle %q", got)

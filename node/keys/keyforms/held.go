@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -18,10 +17,10 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Held converts the listing of a token to the records that the replicated state keeps of its keys, by fingerprint. It sets only the fields
-// that the cluster's protocol version has, and omits the node's own keys.
-func Held(o hsm.Objects, protocol int) map[string]fsm.Held {
-	return new(Memo).Held(o, protocol)
+// Held converts the listing of a token to the records that the replicated state keeps of its keys, by fingerprint. It omits the node's
+// own keys.
+func Held(o hsm.Objects) map[string]fsm.Held {
+	return new(Memo).Held(o)
 }
 
 // ByFingerprint returns some keys of a listing. Of a key that is on the token twice, it returns the object that Held describes.
@@ -42,43 +41,14 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 
 // heldOf describes one key. beside are its certificates and their issuers, as Shelf.Of returns them. unkept names the attributes that the
 // module does not preserve.
-func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) fsm.Held {
-	h := fsm.Held{
+func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept) fsm.Held {
+	return fsm.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
 		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
 		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
+		Stored: Stored(key, beside), Use: KindOf(key, beside), Entry: entries.Of(key, beside).Encode(), Summaries: summaries(key, beside),
+		Protected: key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted, Born: key.Born,
 	}
-	if protocol >= ProtocolStored {
-		h.Stored = Stored(key, beside)
-		h.Use = KindOf(key, beside)
-	}
-	if protocol >= reconcile.Protocol {
-		h.Entry = entries.Of(key, beside).Encode()
-	}
-
-	if protocol >= fsm.ProtocolSummaries {
-		h.Summaries = summaries(key, beside, protocol)
-		h.Protected = key.Class == hsm.PrivateKey && key.Sensitive && key.WrapTrusted
-		h.Born = key.Born
-	}
-	return h
-}
-
-// protocolPackages is the first protocol of programs that read version 2 of packages.
-const protocolPackages = 3
-
-// Newer returns the fingerprints of the keys that need a package version which some node of this protocol cannot read.
-func Newer(o hsm.Objects, protocol int) map[string]bool {
-	if protocol >= fsm.ProtocolMLDSA {
-		return nil
-	}
-	newer := map[string]bool{}
-	for _, k := range o.Keys {
-		if tooNew(k, protocol) || (protocol < protocolPackages && Packaged(k).Version() > 1) {
-			newer[Fingerprint(k)] = true
-		}
-	}
-	return newer
 }
 
 // Certs returns the digests of certificates.
@@ -144,21 +114,7 @@ func Obstacle(k hsm.Key) string {
 	return ""
 }
 
-// ObstacleIn is Obstacle for backups and escrow under a protocol: an older node cannot read any package with an ML-DSA key.
-func ObstacleIn(k hsm.Key, protocol int) string {
-	why := Obstacle(k)
-	if why == "" && tooNew(k, protocol) {
-		return coverage.ObstacleUpgrade
-	}
-	return why
-}
-
-// tooNew reports whether nodes of a protocol do not know the type of a key.
-func tooNew(k hsm.Key, protocol int) bool {
-	return protocol < fsm.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
-}
-
-// Formerly maps the fingerprints of ML-DSA keys to those that older versions, which know only their names, give them.
+// Formerly maps the fingerprints of ML-DSA keys to those that versions before protocol 4, which knew only their names, gave them.
 func Formerly(o hsm.Objects) map[string]string {
 	type names struct{ id, label string }
 	twins := map[names]int{}

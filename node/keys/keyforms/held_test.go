@@ -14,7 +14,7 @@ func TestCerts(t *testing.T) {
 	other := hsm.Certificate{ID: []byte{2}, DER: []byte("a")}
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "RSA", ID: []byte{1}, Public: []byte{1}}
 	hash := func(certs ...hsm.Certificate) string {
-		for _, h := range Held(hsm.Objects{Keys: []hsm.Key{key}, Certificates: certs}, fsm.Protocol) {
+		for _, h := range Held(hsm.Objects{Keys: []hsm.Key{key}, Certificates: certs}) {
 			return string(h.Certs)
 		}
 		t.Fatal("the key is missing")

@@ -35,9 +35,6 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 
 // Undecided returns the fingerprints of the keys whose certificates do not say what they are for, because they are old roots or
 // placeholders. Such a key keeps its purpose.
-func Undecided(o hsm.Objects) map[string]bool { return NewShelf(o, 0).Undecided() }
-
-// Undecided returns the same as the function Undecided.
 func (s *Shelf) Undecided() map[string]bool {
 	undecided := map[string]bool{}
 	for _, c := range s.all {

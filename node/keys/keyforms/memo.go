@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -25,25 +24,23 @@ type memoEntry struct {
 
 // heldInputs holds all inputs of heldOf.
 type heldInputs struct {
-	key      hsm.Key
-	beside   []hsm.Certificate // the key's certificates and their issuers
-	unkept   hsm.Unkept
-	protocol int
+	key    hsm.Key
+	beside []hsm.Certificate // the key's certificates and their issuers
+	unkept hsm.Unkept
 }
 
 func (in *heldInputs) equal(other *heldInputs) bool {
-	return in.key.Equal(&other.key) && slices.EqualFunc(in.beside, other.beside, hsm.Certificate.Equal) &&
-		in.unkept == other.unkept && in.protocol == other.protocol
+	return in.key.Equal(&other.key) && slices.EqualFunc(in.beside, other.beside, hsm.Certificate.Equal) && in.unkept == other.unkept
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
-func (s *Shelf) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
-	return (&Memo{shelf: s}).Held(o, protocol)
+func (s *Shelf) Held(o hsm.Objects) map[string]fsm.Held {
+	return (&Memo{shelf: s}).Held(o)
 }
 
 // Held returns the same as the function Held.
-func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
-	shelf := m.shelf.Next(o, protocol)
+func (m *Memo) Held(o hsm.Objects) map[string]fsm.Held {
+	shelf := m.shelf.Next(o)
 	before := m.keys
 	astray := shelf.misfiled(o)
 
@@ -57,11 +54,11 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 			continue
 		}
 
-		key = Known(key, protocol)
-		from := heldInputs{key, shelf.Of(key), o.Unkept, protocol}
+		key = Known(key)
+		from := heldInputs{key, shelf.Of(key), o.Unkept}
 		d := before[key.Ref]
 		if d == nil || !d.from.equal(&from) {
-			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept, protocol)}
+			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept)}
 			m.changed = append(m.changed, d.held.Fingerprint)
 		} else if m.keys[key.Ref] == nil {
 			reused++
@@ -78,7 +75,7 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]fsm.Held {
 		// other names. The key is protected only if all of its objects are.
 		if other, twice := held[h.Fingerprint]; twice {
 			extra := other.Extra
-			if protocol >= reconcile.Protocol && (other.ID != h.ID || other.Label != h.Label) {
+			if other.ID != h.ID || other.Label != h.Label {
 				extra++
 			}
 			protected := h.Protected && other.Protected

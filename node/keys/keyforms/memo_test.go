@@ -9,7 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -28,7 +27,6 @@ func TestMemo(t *testing.T) {
 
 	var memo Memo
 	o := hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte("key"), Public: spki}}}
-	protocol := reconcile.Protocol
 	for i, change := range []func(){
 		func() { o.Keys[0].Label = "named" },
 		func() { o.Keys[0].Extractable = true },
@@ -42,12 +40,11 @@ func TestMemo(t *testing.T) {
 		func() { o.Keys = o.Keys[:1] },
 		func() { o.Certificates = append(o.Certificates, certificate("astray", "CA")) },
 		func() { o.Certificates = o.Certificates[:2] },
-		func() { protocol = ProtocolStored - 1 },
 		func() { o.Keys = nil },
 	} {
-		before := memo.Held(o, protocol)
+		before := memo.Held(o)
 		change()
-		if got, want := memo.Held(o, protocol), Held(o, protocol); !reflect.DeepEqual(got, want) || reflect.DeepEqual(got, before) {
+		if got, want := memo.Held(o), Held(o); !reflect.DeepEqual(got, want) || reflect.DeepEqual(got, before) {
 			t.Errorf("change %d: from %+v to %+v, want %+v", i, before, got, want)
 		}
 		for fp := range before {
@@ -63,7 +60,7 @@ func TestMemoNotesOnlyTheNewKey(t *testing.T) {
 	var o hsm.Objects
 	for i := range 3 {
 		o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Epoch: uint64(i)}, Class: hsm.PrivateKey, ID: []byte{byte(i)}, Public: []byte{byte(i)}})
-		memo.Held(o, reconcile.Protocol)
+		memo.Held(o)
 		if want := []string{Fingerprint(o.Keys[i])}; !slices.Equal(memo.Changed(), want) {
 			t.Errorf("with key %d, %v have changed, want %v", i, memo.Changed(), want)
 		}

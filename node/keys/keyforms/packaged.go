@@ -9,10 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -77,19 +75,12 @@ func sortedNames(u hsm.Usage) []string {
 	return names
 }
 
-// Known returns a key as nodes of a protocol understand it. Earlier ones would refuse CKA_VERIFY_RECOVER, which most public keys
-// have, and do not list a public key object with its own ID.
-func Known(k hsm.Key, protocol int) hsm.Key {
-	if id := k.PublicStored.ID; k.PublicObject && !bytes.Equal(id, k.ID) && (protocol < reconcile.Protocol || identity.IsOwn(id) || len(id) > hsm.MaxName) {
+// Known returns a key as other nodes get to know it: without a public key object whose own ID is reserved or too long.
+func Known(k hsm.Key) hsm.Key {
+	if id := k.PublicStored.ID; k.PublicObject && !bytes.Equal(id, k.ID) && (identity.IsOwn(id) || len(id) > hsm.MaxName) {
 		k.PublicObject = false
 		k.PublicUsage = 0
 		k.PublicStored = hsm.Stored{}
-	}
-	if protocol < protocolPackages {
-		k.PublicUsage &^= hsm.UseVerifyRecover
-		if k.Type == syncpkg.TypeEd25519 {
-			k.Params = nil
-		}
 	}
 	return k
 }
@@ -99,11 +90,8 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 	if w.Err != nil {
 		return syncpkg.Key{}, w.Err
 	}
-	if tooNew(k, certs.protocol) {
-		return syncpkg.Key{}, acts.Refuse("%s", coverage.ObstacleWords(coverage.ObstacleUpgrade))
-	}
 
-	p := Packaged(Known(k, certs.protocol))
+	p := Packaged(Known(k))
 	p.Wrapped = w.Blob
 	p.Domain = w.Domain
 	p.WrappingKey = w.Under
@@ -114,7 +102,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 	return p, p.Validate()
 }
 
-// Packaged describes the certificates that are stored with a private key. Programs of an earlier protocol take only some.
+// Packaged describes the certificates that are stored with a private key.
 func (s *Shelf) Packaged(k hsm.Key) []syncpkg.Certificate {
 	var list []syncpkg.Certificate
 	for _, c := range s.Of(k) {
@@ -122,7 +110,7 @@ func (s *Shelf) Packaged(k hsm.Key) []syncpkg.Certificate {
 		if _, one.Label, one.Exact = namesIn(c.ID, c.Label); one.Exact == nil && !bytes.Equal(c.ID, k.ID) {
 			one.Exact = &syncpkg.Names{ID: hex.EncodeToString(c.ID), Label: []byte(c.Label)}
 		}
-		if len(list) < syncpkg.MaxCertificates && (s.bySubject != nil || one.Version() == 1) {
+		if len(list) < syncpkg.MaxCertificates {
 			list = append(list, one)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -15,17 +14,13 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// ProtocolStored is the first protocol that synchronizes a key's names, public key object, certificates and issuers.
-const ProtocolStored = 3
-
 // A Shelf indexes the certificates of a token, which are looked up repeatedly.
 type Shelf struct {
-	protocol  int
 	all       []shelved
 	byRef     map[hsm.Ref]*shelved
 	byID      map[string][]*shelved
-	bySubject map[string][]*shelved // nil if issuers are omitted
-	keys      map[string]bool       // public keys of the private keys on the token
+	bySubject map[string][]*shelved
+	keys      map[string]bool // public keys of the private keys on the token
 }
 
 // A shelved is a certificate in a Shelf, with its parsed fields.
@@ -54,19 +49,19 @@ func parse(der []byte) *parsed {
 	return p
 }
 
-// NewShelf indexes the certificates of a token. Before ProtocolStored it omits issuers.
-func NewShelf(o hsm.Objects, protocol int) *Shelf { return (*Shelf)(nil).Next(o, protocol) }
+// NewShelf indexes the certificates of a token.
+func NewShelf(o hsm.Objects) *Shelf { return (*Shelf)(nil).Next(o) }
 
 // Next is NewShelf for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
 // than copying a key. s may be nil.
-func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
+func (s *Shelf) Next(o hsm.Objects) *Shelf {
 	var known map[hsm.Ref]*shelved
 	if s != nil {
 		known = s.byRef
 	}
 
 	n := len(o.Certificates)
-	next := &Shelf{protocol: protocol, all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
+	next := &Shelf{all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
 	for i, c := range o.Certificates {
 		one := &next.all[i]
 		if was := known[c.Ref]; was != nil && bytes.Equal(was.DER, c.DER) {
@@ -75,10 +70,6 @@ func (s *Shelf) Next(o hsm.Objects, protocol int) *Shelf {
 			*one = shelved{c, parse(c.DER)}
 		}
 		next.byRef[c.Ref], next.byID[string(c.ID)] = one, append(next.byID[string(c.ID)], one)
-	}
-
-	if protocol < ProtocolStored {
-		return next
 	}
 
 	next.bySubject = make(map[string][]*shelved, n)
@@ -103,9 +94,8 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	list := make([]*shelved, 0, 8)
 	for _, c := range s.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
-		// Before ProtocolStored, the ID alone decides. Since then, a certificate that is not for this key needs an ID that is not empty, and
-		// must not be for another key of the token.
-		if s.bySubject == nil || own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
+		// A certificate that is not for this key needs an ID that is not empty, and must not be for another key of the token.
+		if own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
 			list = append(list, c)
 		}
 	}
@@ -130,7 +120,7 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 
 // misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
 func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
-	if s.protocol < reconcile.Protocol || len(s.all) == 0 {
+	if len(s.all) == 0 {
 		return nil
 	}
 

@@ -16,11 +16,11 @@ import (
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others. A
 // placeholder is left out once the key has a real certificate.
-func summaries(key hsm.Key, beside []hsm.Certificate, protocol int) fsm.List[fsm.CertificateSummary] {
+func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSummary] {
 	var list []fsm.CertificateSummary
 	for _, c := range beside {
 		if bytes.Equal(c.ID, key.ID) {
-			list = append(list, summary(key, c.DER, protocol))
+			list = append(list, summary(key, c.DER))
 		}
 	}
 
@@ -45,7 +45,7 @@ func summaries(key hsm.Key, beside []hsm.Certificate, protocol int) fsm.List[fsm
 	return fsm.ListOf(list[:min(len(list), fsm.MaxSummaries)]...)
 }
 
-func summary(key hsm.Key, der []byte, protocol int) fsm.CertificateSummary {
+func summary(key hsm.Key, der []byte) fsm.CertificateSummary {
 	c, err := certs.Parse(der)
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
 		return fsm.CertificateSummary{SHA256: Digest(der), Unreadable: true}
@@ -60,9 +60,6 @@ func summary(key hsm.Key, der []byte, protocol int) fsm.CertificateSummary {
 		Issuer: c.Issuer.Digest(), CAName: caName,
 		Serial: text.Clip(c.Serial.Text(16), fsm.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
 		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
-	if protocol < fsm.ProtocolKeyIDs {
-		return s
-	}
 
 	s.Placeholder = c.IsPlaceholder()
 	s.Authority = certs.ShortDigest(c.IssuerKeyID())

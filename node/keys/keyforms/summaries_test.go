@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -28,16 +27,10 @@ func TestSummaries(t *testing.T) {
 		o.Certificates = append(o.Certificates, hsm.Certificate{ID: key.ID, DER: der})
 	}
 
-	h := Held(o, fsm.ProtocolSummaries)[Fingerprint(key)]
+	h := Held(o)[Fingerprint(key)]
 	list := h.Summaries.Items()
 	if len(list) != 4 || list[0].Until.Year() != 2040 || list[0].Subject != "CN=Root" || list[0].Serial != "beef" || list[0].Foreign ||
 		list[1].Until.Year() != 2030 || !list[2].Unreadable || !list[3].Foreign {
 		t.Errorf("%+v", list)
-	}
-
-	// So the upgrade changes nothing that nodes or backups compare.
-	h.Summaries = (fsm.List[fsm.CertificateSummary]{})
-	if h != Held(o, fsm.ProtocolSummaries-1)[Fingerprint(key)] {
-		t.Error("an older protocol has summaries, or differs in more than those")
 	}
 }

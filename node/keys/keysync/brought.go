@@ -71,7 +71,6 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reade
 		return receipt, err
 	}
 
-	y.h.State().Spare(&c.Receipt)
 	return receipt, y.h.Apply(ctx, c, actor)
 }
 

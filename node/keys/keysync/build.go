@@ -407,9 +407,8 @@ func byScheme(slot fsm.Slot, from string, nodes []string, certs bool) [][]string
 }
 
 // exportStored exports the names and certificates of keys for nodes that have the keys. It exports no key material, so the keys need
-// not be extractable. Before keyforms.ProtocolStored, it exports only certificates.
+// not be extractable.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
-	protocol := from.State.Protocol()
 	objects := from.Objects
 	shelf := from.Shelf
 	found := keyforms.ByFingerprint(objects, wanted)
@@ -420,9 +419,9 @@ func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts
 
 	var keys []syncpkg.Key
 	for _, k := range chosen[:countFitting(shelf, chosen, pr)] {
-		p := keyforms.Packaged(keyforms.Known(k, protocol))
+		p := keyforms.Packaged(keyforms.Known(k))
 		p.Certificates = shelf.Packaged(k)
-		if p.Class != "" && (protocol >= keyforms.ProtocolStored || len(p.Certificates) > 0) {
+		if p.Class != "" {
 			keys = append(keys, p)
 		}
 	}
@@ -432,8 +431,5 @@ func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts
 	}
 
 	pr.At(len(keys), len(keys))
-	if protocol >= keyforms.ProtocolStored {
-		return syncpkg.Attributes(keys), nil
-	}
-	return syncpkg.Certificates(keys), nil
+	return syncpkg.Attributes(keys), nil
 }

@@ -64,7 +64,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 					again = retry.Soonest(again, at)
 				case node == me && since.Before(at) && !s.Unfinished(): // during a restore, a person decides
 					confirm = append(confirm, fp)
-				case node == me || (now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node)):
+				case node == me || (now.Sub(at) >= absentAfter && y.reportsAbsent(slot, node)):
 					missed = append(missed, fsm.Pair{Key: fp, Node: node})
 				default:
 					again = retry.Soonest(again, now.Add(time.Second))
@@ -92,9 +92,9 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 
 // reportsAbsent reports whether this node is the one to tell the cluster that the node named absent is offline. That falls to the
 // first online node of the slot.
-func (y *engine) reportsAbsent(s *fsm.State, slot fsm.Slot, absent string) bool {
+func (y *engine) reportsAbsent(slot fsm.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
-	if online(absent) || s.Follows(&fsm.FollowDeletion{Missed: absent}) != nil {
+	if online(absent) {
 		return false
 	}
 	nodes := coverage.TakesPart(slot)
@@ -102,12 +102,11 @@ func (y *engine) reportsAbsent(s *fsm.State, slot fsm.Slot, absent string) bool 
 	return first >= 0 && nodes[first] == y.h.Name()
 }
 
-// postpone leaves deletions that were not confirmed in time to users. Before protocol 4, the keys then count as removed on their node.
+// postpone leaves deletions that were not confirmed in time to users.
 func (y *engine) postpone(ctx context.Context, label string, missed []fsm.Pair) error {
 	var errs []error
 	for _, p := range missed {
 		c := &fsm.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
-		y.h.State().Spare(c)
 		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, fsm.NotFound) {
 			errs = append(errs, err)
 		}

@@ -105,7 +105,7 @@ func (u update) describe() string {
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
 	reports := r.y.reports(r.slot)
 	have := keyforms.ByFingerprint(edit.Objects, prints)
-	shelf := r.y.around.Keys.LastShelf(r.slot).Next(edit.Objects, reconcile.Protocol)
+	shelf := r.y.around.Keys.LastShelf(r.slot).Next(edit.Objects)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
@@ -128,7 +128,7 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 			continue
 		}
 
-		key := keyforms.Known(have[fp], reconcile.Protocol)
+		key := keyforms.Known(have[fp])
 		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
 		u.Beside = certificatesWithID(edit.Objects, key.ID)
 		if other, what := reports.Conflict(r.pkg.Head.Header.Source, r.y.h.Name(), fp); other != "" {
@@ -226,5 +226,5 @@ func (y *Importer) reports(slot string) *entries.Slot {
 
 // follows reports whether p updates existing keys. A backup or a package of protocol 2 only adds certificates.
 func (y *Importer) follows(p *syncpkg.Package) bool {
-	return y.h.State().Protocol() >= reconcile.Protocol && p.Content.Scheme != syncpkg.SchemeCertificates && p.Head.Header.Source != y.h.Name()
+	return p.Content.Scheme != syncpkg.SchemeCertificates && p.Head.Header.Source != y.h.Name()
 }

@@ -78,7 +78,7 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 	if actor.Kind != fsm.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
-		if state.Packages[s.Header.ID].Backup != nil && state.Protocol() >= fsm.ProtocolExpected {
+		if state.Packages[s.Header.ID].Backup != nil {
 			begin.Package = s.Header.ID
 		}
 		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
@@ -274,7 +274,7 @@ func (r *importRun) importKeys(ctx context.Context) error {
 			r.results[fp] = r.prove(k, objects)
 		case action == ActionSkip:
 			r.results[fp] = Result(k, syncpkg.AlreadyThere, nil, nil)
-			if follows || r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
+			if follows {
 				continue
 			}
 			if err := r.addCertificates(ctx, k, objects); err != nil {
@@ -292,12 +292,9 @@ func (r *importRun) importKeys(ctx context.Context) error {
 	}
 
 	if follows {
-		err = r.follow(ctx)
-	} else if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
-		err = r.adapt(ctx, objects)
-	}
-	if err != nil {
-		return err
+		if err := r.follow(ctx); err != nil {
+			return err
+		}
 	}
 
 	r.pr.At(len(r.pkg.Content.Keys)-len(todo), len(r.pkg.Content.Keys))

@@ -23,11 +23,8 @@ func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syn
 	if i < 0 || len(o.Keys[i].ID) == 0 { // a key without an ID has no certificates
 		return nil
 	}
-	return y.missingBeside(reports, slot, k, o.Keys[i].ID, o)
-}
 
-// missingBeside is missingCertificates for a key whose ID on this token is known. That ID may differ from the key's ID at the source.
-func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
+	id := o.Keys[i].ID // it may differ from the key's ID at the source
 	gone := y.h.State().Keys[slot][y.h.Name()].List().Get(k.Fingerprint()).CertsGone.List()
 	goal := reports.Goal(y.h.Name(), k.Fingerprint())
 	var missing []hsm.Certificate

@@ -42,10 +42,9 @@ func (r *importRun) report() *acts.ImportReport {
 // since the keys are present and verified.
 func (r *importRun) compare(ctx context.Context) string {
 	promised := map[string]fsm.Held{}
-	protocol := r.y.h.State().Protocol()
 	for _, k := range r.pkg.Content.Keys {
 		if in, err := r.incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
-			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}, protocol))
+			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}))
 		}
 	}
 
@@ -59,7 +58,7 @@ func (r *importRun) compare(ctx context.Context) string {
 		objects.Keys = slices.DeleteFunc(objects.Keys, func(k hsm.Key) bool { _, came := promised[keyforms.Fingerprint(k)]; return !came })
 		lost := tally{}
 		never := tally{}
-		for fp, h := range r.y.around.Keys.LastShelf(r.slot).Held(objects, protocol) {
+		for fp, h := range r.y.around.Keys.LastShelf(r.slot).Held(objects) {
 			l, n := coverage.Unkept(promised[fp], h)
 			lost.add(l)
 			never.add(n)

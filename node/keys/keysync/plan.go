@@ -100,9 +100,6 @@ func (y *Builder) plannedReceiver(s *fsm.State, slot, name string, certs bool) c
 	me := y.h.Name()
 	r := coverage.Receiver{Node: name}
 	r.Keys, r.Problem = y.trust.receiver(s, slot, name, certs)
-	if certs && s.Nodes[name].Protocol < coverage.ProtocolCertificates {
-		r.Problem = coverage.NeedsCertificates
-	}
 	if seats := s.Slots[slot]; r.Problem == "" && !certs && seats.Lowers(me, name) {
 		r.Problem = seats.TooLow(me, name)
 	}
@@ -114,9 +111,6 @@ func (y *Builder) plannedKey(s *fsm.State, slot, fp string, names []string, cert
 	h := s.Keys[slot][y.h.Name()].List().Get(fp)
 	if certs && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
 		h.Obstacle = "" // certificates are copied without their key
-	}
-	if certs && pubkey.IsMLDSA(h.Type) && s.Protocol() < fsm.ProtocolMLDSA { // an older receiver would refuse the package
-		h.Obstacle = coverage.ObstacleUpgrade
 	}
 	if _, ordered := s.Destruction(slot, fp); ordered {
 		h.Obstacle = coverage.ObstacleDestroyed

@@ -93,8 +93,6 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 // recordReceipt records a stored receipt in the cluster, and marks it as sent.
 func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
 	told := &fsm.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: fsm.ListOf(k.Back...)}
-	y.h.State().Spare(told)
-	y.h.State().Spare(&told.Receipt)
 	_, err := y.h.Cluster.Apply(ctx, told, y.h.Self())
 	if err != nil && !errors.Is(err, fsm.NotFound) { // not found: the record of the package was forgotten
 		y.allRecorded.Store(false)

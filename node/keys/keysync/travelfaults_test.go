@@ -95,15 +95,6 @@ func TestWays(t *testing.T) {
 			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
 		}, coverage.WayDue, "", "node1"},
-		{"certificates for an older program", auto, func(s *fsm.State) {
-			holds(s, "node2", 0)
-			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
-			h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
-			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
-			n := s.Nodes["node2"]
-			n.Protocol = 1
-			s.Nodes["node2"] = n
-		}, coverage.WayWaits, "upgrade it first", "node1"},
 		{"certificates of a kind that no package has", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]

@@ -69,8 +69,7 @@ type Request struct {
 	Review Reviewing `json:"review,omitzero"`
 }
 
-// Reviewing says whether the user is shown the consequences of a form, the review, before it is carried out. An older node ignores this,
-// and carries out the form.
+// Reviewing says whether the user is shown the consequences of a form, the review, before it is carried out.
 type Reviewing struct {
 	Wanted bool     `json:"wanted,omitempty"`
 	Nodes  []string `json:"nodes,omitempty"` // that the form selects; the sender then shows the review

@@ -245,20 +245,6 @@ func TestLostAnswer(t *testing.T) {
 		t.Errorf("a lost answer: %v", err)
 	}
 
-	p = newPair()
-	p.from.deps.Client = func() *http.Client {
-		return &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
-			w := httptest.NewRecorder()
-			http.NotFound(w, r)
-			return w.Result(), nil
-		})}
-	}
-	for _, method := range []string{http.MethodGet, http.MethodPost} {
-		if _, err := p.send(t, method, ""); !errors.Is(err, ErrOlder) {
-			t.Errorf("%s to a node without the route: %v", method, err)
-		}
-	}
-
 	tooLarge := errors.New("too large")
 	if _, _, err := newPair().from.Send(t.Context(), "node2", Request{Method: http.MethodPost, URI: "/"}, iotest.ErrReader(tooLarge)); err != tooLarge {
 		t.Errorf("a body that cannot be read: %v", err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -15,7 +16,7 @@ import (
 // The guided restore of one node can lead that of others. Its messages take the route of forms, so they need the same trust, obey
 // refuse_forwarded, and have their codes sealed in the same way.
 
-// restoreURI is no operation of the API, so an older node answers that it does not know it.
+// restoreURI is no operation of the API.
 const restoreURI = "/restore-flow"
 
 // maxSealed limits the sealed part of a RestoreMessage. It fits a code for each of a thousand slots.
@@ -53,7 +54,7 @@ func (p *Peer) SendRestore(ctx context.Context, node string, m RestoreMessage) (
 	case answer.Status == http.StatusConflict:
 		return nil, Declined(acts.Line(answer.Error))
 	case answer.Status != http.StatusOK:
-		return nil, ErrOlder
+		return nil, fmt.Errorf("%w: it answers with the status %d", ErrLost, answer.Status)
 	}
 	return answer.JSON, nil
 }

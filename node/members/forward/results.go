@@ -21,7 +21,7 @@ import (
 // An Outcome is the result of a form on one node.
 type Outcome string
 
-// Outcomes. Nothing was done after Unchanged, Refused, Offline, Older and Skipped.
+// Outcomes. Nothing was done after Unchanged, Refused, Offline and Skipped.
 const (
 	Done      Outcome = "done"
 	Unchanged Outcome = "unchanged" // the node was already in the requested state
@@ -29,7 +29,6 @@ const (
 	Refused   Outcome = "refused"
 	Failed    Outcome = "failed"
 	Offline   Outcome = "offline"
-	Older     Outcome = "older"
 	Skipped   Outcome = "skipped" // after another node's token has refused the code, or may have
 	Unknown   Outcome = "unknown"
 
@@ -73,8 +72,6 @@ func ResultOf(node string, a Answer, err error) Result {
 	switch {
 	case errors.Is(err, ErrOffline):
 		r.Outcome = Offline
-	case errors.Is(err, ErrOlder):
-		r.Outcome = Older
 	case acts.IsRefusal(err):
 		r.Outcome = Refused
 		r.Lines = []string{err.Error()}
@@ -141,7 +138,7 @@ func Each(nodes []string, triesCode bool, run func(node string) (Answer, error))
 // with the name of its node, unless several nodes tried the form and all of them found that error.
 func Rejection(results []Result) (form string, list []FieldError) {
 	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool {
-		return slices.Contains([]Outcome{Unchanged, Offline, Older, Skipped}, r.Outcome)
+		return slices.Contains([]Outcome{Unchanged, Offline, Skipped}, r.Outcome)
 	})
 
 	for _, r := range tried {

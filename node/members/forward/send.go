@@ -20,7 +20,6 @@ import (
 // Errors of Send. Only after ErrLost may the target have acted.
 var (
 	ErrOffline = errors.New("the node is offline")
-	ErrOlder   = errors.New("the node runs an older version")
 	ErrLost    = errors.New("the answer of the node was lost")
 )
 
@@ -125,8 +124,6 @@ func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	case kind == kindRefuse:
 		reason, _ := io.ReadAll(io.LimitReader(resp.Body, maxText)) // a part of the reason will do
 		return nil, acts.Refuse("%s", acts.Line(string(reason)))
-	case resp.StatusCode == http.StatusNotFound:
-		return nil, ErrOlder
 	case resp.StatusCode == http.StatusServiceUnavailable, resp.StatusCode == http.StatusForbidden: // it is starting, or does not admit this node
 		failure = ErrOffline
 	}

@@ -141,17 +141,13 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 // Record writes to the audit log through which node a user has sent the form or call r. It comes before the entries of the action.
 func (p *Peer) Record(r *http.Request) error {
 	in := Received(r)
-	act := fsm.NoteForwarded
-	if p.h.State().Follows(&fsm.RecordNote{Act: act}) != nil { // during an upgrade
-		act = fsm.NoteLogin
-	}
 	detail := fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
 	actor := fsm.Actor{Kind: fsm.ByAccount, Name: in.Login.Account}
 	if in.Caller != nil {
 		actor = *in.Caller
 		detail = "call " + r.URL.Path
 	}
-	return p.h.Acts.Note(r.Context(), actor, act, "node/"+in.From, fsm.Done, "through "+in.From+": "+detail)
+	return p.h.Acts.Note(r.Context(), actor, fsm.NoteForwarded, "node/"+in.From, fsm.Done, "through "+in.From+": "+detail)
 }
 
 // A fileWriter passes a download on to the other node, and nothing else that the console writes.

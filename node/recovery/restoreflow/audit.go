@@ -13,7 +13,7 @@ const noteTimeout = 10 * time.Second
 // note records in the audit log what a person gives to the flow, or takes from it. m is nil until the cluster is restored: there is no log
 // before that, and its entry for the restore names the backup. A request cannot cancel the note.
 func (m *Member) note(actor fsm.Actor, act, detail string) error {
-	if m == nil || m.State().Protocol() < fsm.ProtocolRestoreNotes {
+	if m == nil {
 		return nil
 	}
 

@@ -18,7 +18,7 @@ const maxReported = 200
 // compareSteps returns a step for each slot about which the files say more than the checklist knows.
 func (r *round) compareSteps(ctx context.Context, list []*file) map[string]Step {
 	outside := slices.DeleteFunc(ofCluster(list, r.s.Cluster.ID), func(from *file) bool { return from.isIn(r.s) })
-	if len(outside) == 0 || !r.unlocked || !r.s.Unfinished() || r.s.Protocol() < fsm.ProtocolHistories {
+	if len(outside) == 0 || !r.unlocked || !r.s.Unfinished() {
 		return nil
 	}
 
@@ -211,10 +211,6 @@ func (r *round) leftOut(label string) []string {
 // unreadable says which files with keys of a slot cannot be compared although their recovery code was entered.
 func (r *round) unreadable(label string) (problems []string) {
 	outside := func(from *file) bool { return from.hasSlot(label) && !from.isIn(r.s) }
-	if r.s.Protocol() < fsm.ProtocolHistories && slices.ContainsFunc(r.files, outside) {
-		return []string{"some backups are later than the restored one, and are used only after all nodes have been upgraded"}
-	}
-
 	for _, from := range r.files {
 		if c := from.compared.Load(); c != nil && c.failed != nil && outside(from) {
 			problems = append(problems, from.FileName()+" is newer or of another history, but cannot be used: "+c.failed.Error())

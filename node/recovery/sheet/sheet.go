@@ -91,8 +91,6 @@ func gaps(s *fsm.State, c backups.Coverage) (rows []Row) {
 	switch {
 	case s.Backup.Code.Digest() == "":
 		return []Row{{Name: "Everything", Text: "The cluster has no recovery code, and so no backups."}}
-	case !c.Known:
-		return []Row{{Name: "Unknown", Text: "Nodes report what their backups contain only after all are upgraded."}}
 	case !c.Away() && s.Settings.Offline:
 		rows = append(rows, Row{Name: "Everything", Text: "No carried backup counts, so the backups would be lost with this machine."})
 	case !c.Away():
@@ -178,7 +176,7 @@ func destinations(s *fsm.State) (rows []Row) {
 	nodes := map[Row][]string{}
 	for _, node := range sorted(s.Backup.Runs) {
 		for _, r := range s.Backup.Runs[node] {
-			row := Row{Name: r.Target, Text: cmp.Or(r.Address, s.Destinations[r.Target].Address, "address unknown until all nodes are upgraded")}
+			row := Row{Name: r.Target, Text: cmp.Or(r.Address, s.Destinations[r.Target].Address, "address not reported")}
 			switch {
 			case r.Local:
 				row.Detail = "It is lost with its node."

@@ -25,14 +25,10 @@ const (
 )
 
 const (
-	// protocolTurns is the first protocol with fsm.TakeTurn.
-	protocolTurns = 4
 	// turnMargin extends a turn beyond the timeout of a restart. It covers the audit records and the report.
 	turnMargin = time.Minute
 	// turnTimeout bounds how long a restart waits for the cluster's answer.
 	turnTimeout = 5 * time.Second
-	// stagger separates nodes in a cluster that has no turns yet. It is longer than a restart takes to appear as an act.
-	stagger = 5 * time.Second
 )
 
 // A Hold explains why a node postpones a restart that is due.
@@ -65,8 +61,8 @@ func (r round) others(node string) []string {
 	return slices.DeleteFunc(r.state.Instances(r.app), func(n string) bool { return n == node })
 }
 
-// hold returns what keeps a node from restarting the application now, or the zero Hold. since is when it began to wait.
-func (r round) hold(node string, u urgency, since time.Time) Hold {
+// hold returns what keeps a node from restarting the application now, or the zero Hold.
+func (r round) hold(node string, u urgency) Hold {
 	others := r.others(node)
 	if len(others) == 0 || u == down || (u == maybeDown && !r.quorum) {
 		return Hold{}
@@ -80,7 +76,7 @@ func (r round) hold(node string, u urgency, since time.Time) Hold {
 	}
 
 	for _, other := range others {
-		if r.restarting(other) && (u == running || r.answers(other)) {
+		if r.app.HasTurn(other, r.now) && (u == running || r.answers(other)) {
 			return Hold{Cause: "it is being restarted on " + other}
 		}
 	}
@@ -92,23 +88,7 @@ func (r round) hold(node string, u urgency, since time.Time) Hold {
 		return Hold{fmt.Sprintf("%s may have its last running instance (%s)", node, r.notServing(others[0])),
 			"Restarts continue when it runs on another node."}
 	}
-	if r.state.Protocol() < protocolTurns && r.now.Before(r.staggered(node, since)) {
-		return inLine
-	}
 	return Hold{}
-}
-
-// restarting reports whether a node is restarting the application. Without turns, its open act shows that.
-func (r round) restarting(node string) bool {
-	if r.state.Protocol() >= protocolTurns {
-		return r.app.HasTurn(node, r.now)
-	}
-	for _, act := range r.state.Acts {
-		if act.Node == node && act.Act == actRestart && act.Object == "app/"+r.app.Name && r.now.Sub(act.Started) < turnLength(r.app) {
-			return true
-		}
-	}
-	return false
 }
 
 func (r round) serving(node string) bool { return r.notServing(node) == "" }
@@ -127,22 +107,12 @@ func (r round) notServing(node string) string {
 	return ""
 }
 
-// staggered returns when a node may begin in a cluster without turns. Older programs restart at once, so the first waits, too.
-func (r round) staggered(node string, since time.Time) time.Time {
-	for _, run := range r.app.Runs {
-		if run.Time.After(since) {
-			since = run.Time
-		}
-	}
-	return since.Add(time.Duration(1+slices.Index(r.state.Instances(r.app), node)) * stagger)
-}
-
 // turnKind returns the kind of turn that a node without a Hold requests.
 func (r round) turnKind(node string, u urgency) string {
 	switch {
 	case u == running:
 		return fsm.TurnSafe
-	case u == maybeDown && !slices.ContainsFunc(r.others(node), r.restarting):
+	case u == maybeDown && !slices.ContainsFunc(r.others(node), func(other string) bool { return r.app.HasTurn(other, r.now) }):
 		return fsm.TurnNext
 	}
 	return fsm.TurnNow
@@ -150,7 +120,7 @@ func (r round) turnKind(node string, u urgency) string {
 
 // hasTurns reports whether a node has to ask for turns, and can.
 func (r round) hasTurns(node string) bool {
-	return r.quorum && r.state.Protocol() >= protocolTurns && len(r.others(node)) > 0
+	return r.quorum && len(r.others(node)) > 0
 }
 
 func turnLength(app fsm.App) time.Duration { return timeoutOf(app) + turnMargin }
@@ -163,7 +133,7 @@ func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.
 	if r.app.Failed(me) {
 		u = max(u, maybeDown)
 	}
-	if h := r.hold(me, u, since); h != (Hold{}) || !r.hasTurns(me) {
+	if h := r.hold(me, u); h != (Hold{}) || !r.hasTurns(me) {
 		return h
 	}
 
@@ -238,7 +208,7 @@ func (a *Apps) Holds(name string) map[string]Hold {
 			if r.app.Failed(node) {
 				u = maybeDown
 			}
-			if holds[node] = r.hold(node, u, turn.Since); holds[node] == (Hold{}) {
+			if holds[node] = r.hold(node, u); holds[node] == (Hold{}) {
 				holds[node] = inLine
 			}
 		}

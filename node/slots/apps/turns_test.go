@@ -30,10 +30,6 @@ func TestHold(t *testing.T) {
 	noQuorum := func(r *round) { r.quorum = false }
 	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = fsm.Seat{State: fsm.Down} }
 	noToken := func(r *round) { delete(r.state.Slots["ca"].Seats, "node2") }
-	older := func(r *round) { r.state.Nodes["node2"] = fsm.Node{Protocol: 3} }
-	acting := func(r *round) {
-		r.state.Acts = map[string]fsm.Act{"1": {Node: "node2", Act: actRestart, Object: "app/ejbca", Started: now}}
-	}
 
 	const busy, last = "being restarted on node2", "last running instance"
 	for name, c := range map[string]struct {
@@ -55,14 +51,10 @@ func TestHold(t *testing.T) {
 		"no quorum":                  {[]change{noQuorum, turn(time.Minute)}, "no majority", "", true},
 		"the only instance":          {changes: []change{noQuorum, on("node1")}},
 		"the only token":             {changes: []change{noToken, on("node1", "node2")}},
-		"older node, quiet":          {changes: []change{older, ran(true, stagger)}},
-		"older node, just restarted": {[]change{older, ran(true, time.Second)}, "its turn", "", false},
-		"older node, restarting":     {[]change{older, acting}, busy, busy, false},
-		"older node, failed":         {[]change{older, ran(false, time.Hour)}, "failed on node2", "", true},
 	} {
 		s := &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{}}}}
 		for _, n := range []string{"node1", "node2", "node3"} {
-			s.Nodes[n], s.Slots["ca"].Seats[n] = fsm.Node{Protocol: protocolTurns}, fsm.Seat{State: fsm.Active}
+			s.Nodes[n], s.Slots["ca"].Seats[n] = fsm.Node{Protocol: fsm.Protocol}, fsm.Seat{State: fsm.Active}
 		}
 
 		r := round{state: s, app: fsm.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
@@ -73,18 +65,10 @@ func TestHold(t *testing.T) {
 
 		s.Apps = map[string]fsm.App{"ejbca": r.app}
 		for u, want := range map[urgency]string{running: c.running, maybeDown: c.maybeDown, down: ""} {
-			h := r.hold("node1", u, now.Add(-time.Hour))
+			h := r.hold("node1", u)
 			if (h.Cause == "") != (want == "") || !strings.Contains(h.Cause, want) || h.Stopped() != (u == running && c.stopped) {
 				t.Errorf("%s, urgency %d: %+v, want %q", name, u, h, want)
 			}
-		}
-
-		if r.hasTurns("node1") && s.Protocol() < protocolTurns {
-			t.Errorf("%s: it asks an older node for a turn", name)
-		}
-		if first, third := r.staggered("node1", now), r.staggered("node3", now); len(s.Instances(r.app)) == 3 &&
-			(!first.After(now) || third.Sub(first) != 2*stagger) {
-			t.Errorf("%s: without turns, node1 begins at %v and node3 at %v", name, first, third)
 		}
 	}
 }

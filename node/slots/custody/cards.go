@@ -83,9 +83,6 @@ func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte
 	}
 
 	s := k.c.h.State()
-	if err := s.Follows(&fsm.AddCustodianCard{}); err != nil {
-		return card.Asked{}, err
-	}
 	if err := s.MayAddCard(actor.Name, nil); err != nil {
 		return card.Asked{}, err
 	}

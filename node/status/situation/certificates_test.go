@@ -42,29 +42,27 @@ func TestExpiry(t *testing.T) {
 
 	cache := new(certificatesCache) // shared, so that each case is also a change of the one before
 	for _, c := range []struct {
-		name     string
-		protocol int
-		a, b     fsm.Held
-		read     issuing.Catalog
-		want     string // the beginning of the text and the remedy
+		name string
+		a, b fsm.Held
+		read issuing.Catalog
+		want string // the beginning of the text and the remedy
 	}{
-		{"valid", 5, held(-1, late), held(-1, late), nil, ""},
-		{"expires on both nodes", 5, held(-1, soon), held(-1, soon), nil, expires},
-		{"renewed on one", 5, held(-2, soon), held(-1, late), nil, ""},
-		{"put back on one", 5, held(-1, soon), held(-2, late), nil, expires},
-		{"beside its successor", 5, held(-1, late, soon), held(-1, late, soon), nil, ""},
-		{"beside that of another key", 5, held(-1, soon, foreign), held(-1, soon, foreign), nil, expires},
-		{"beside that of another key on one", 5, moved, held(-1, soon, foreign), nil, expires},
-		{"deleted on one", 5, held(0), held(-1, soon), nil, expires},
-		{"closed since the upgrade", 5, old, old, nil, unknown + " Activate the slot once"},
-		{"opened on one", 5, old, held(-1, soon), nil, expires},
-		{"renewed on one since", 5, old, held(0, late), nil, ""},
-		{"during an upgrade", 4, old, old, nil, unknown + " Upgrade all nodes"},
-		{"read here during an upgrade", 4, old, old, read, expires},
-		{"unreadable", 5, held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
+		{"valid", held(-1, late), held(-1, late), nil, ""},
+		{"expires on both nodes", held(-1, soon), held(-1, soon), nil, expires},
+		{"renewed on one", held(-2, soon), held(-1, late), nil, ""},
+		{"put back on one", held(-1, soon), held(-2, late), nil, expires},
+		{"beside its successor", held(-1, late, soon), held(-1, late, soon), nil, ""},
+		{"beside that of another key", held(-1, soon, foreign), held(-1, soon, foreign), nil, expires},
+		{"beside that of another key on one", moved, held(-1, soon, foreign), nil, expires},
+		{"deleted on one", held(0), held(-1, soon), nil, expires},
+		{"closed since the upgrade", old, old, nil, unknown + " Activate the slot once"},
+		{"opened on one", old, held(-1, soon), nil, expires},
+		{"renewed on one since", old, held(0, late), nil, ""},
+		{"not reported, but read here", old, old, read, expires},
+		{"unreadable", held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
 			"Key root in slot ca has a certificate that cannot"},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: c.protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
+		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: fsm.Protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
 			Keys: map[string]map[string]fsm.Inventory{"ca": {
 				"a": {Keys: map[string]fsm.Held{"ab": c.a}}, "b": {Keys: map[string]fsm.Held{"ab": c.b}}}}}
 		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
@@ -82,9 +80,6 @@ func TestExpiry(t *testing.T) {
 		known := c.want == "" || c.want == expires
 		if v.Sees(certificateExpires.of("", "ca", "ab")) != known || (len(v.CAs) == 1) != known {
 			t.Errorf("%s: known should be %v; CAs: %+v", c.name, known, v.CAs)
-		}
-		if v.IsLocal(certificateExpires.Code) != (c.protocol < fsm.ProtocolSummaries) {
-			t.Errorf("%s: nodes tell each other of the problem only during an upgrade", c.name)
 		}
 	}
 }

@@ -34,9 +34,6 @@ type Kind struct {
 	// Local is set if only the node itself knows of such a problem.
 	Local bool
 
-	// LocalBefore is the protocol from which all nodes know of such a problem. In an older cluster, the kind counts as Local.
-	LocalBefore int
-
 	// A new problem starts with these values and the sentence of Says. Its detector may refine them.
 	severity string
 	remedy   string // {node} and {subject} are replaced
@@ -82,12 +79,6 @@ func KindOf(code string) Kind {
 		return *k
 	}
 	return Kind{Code: code, Says: "There is a problem of the kind " + code + ".", visible: func(*Situation, Identity) bool { return false }}
-}
-
-// IsLocal reports whether the other nodes learn of the problems of a kind only from the node that finds them.
-func (v *Situation) IsLocal(code string) bool {
-	k := KindOf(code)
-	return k.Local || (k.LocalBefore > 0 && v.State.Protocol() < k.LocalBefore)
 }
 
 // Sentence returns Says for a node and subject.

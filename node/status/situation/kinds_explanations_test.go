@@ -69,8 +69,6 @@ var explanations = map[*Kind]string{
 		"Then test the downloaded file and record where you keep it, with `keyferry backup drill FILE --kept-at PLACE`. " +
 		"If the alert says that a carried backup no longer counts, repeat these steps with a new backup. " +
 		"This alert is a note while the cluster has no keys, and a warning once it has one.",
-	backupsUnknown: "Some nodes still run an older version of Keyferry, and nodes report the contents of their backups only once all nodes " +
-		"are upgraded. Until then, you can find out which keys a backup restores by testing it in a [drill](../guides/backups.md#5-run-a-drill).",
 	cardStray: "The slot is in shared mode, and a card that opens a custodian's share is no longer registered for that custodian, for example after " +
 		"\"Remove lost card\". Somebody who has that card, its PIN and the disk of a node can still act as one of the slot's custodians. To make the " +
 		"card useless, [give the slot a new authentication code](../guides/smart-cards.md#replace-a-lost-card) on all nodes that have the slot.",
@@ -83,7 +81,7 @@ var explanations = map[*Kind]string{
 	expiryUnknown: "A node can read a slot's certificates only while the slot is active, and no node has reported these certificates yet. " +
 		"So Keyferry cannot warn you before they expire. " +
 		"[Activate the slot](../guides/slots-and-codes.md#activate-a-slot) once, on a node that has its keys. " +
-		"All nodes then know when the certificates expire, even after the slot is closed again. If the alert says so, upgrade all nodes first.",
+		"All nodes then know when the certificates expire, even after the slot is closed again.",
 	historyFills: "When a client removes a key's certificate, the cluster keeps that certificate in the key's " +
 		"[history](certificates.md#certificates-that-a-client-has-removed), so that you can put it back. " +
 		"The alert appears when 80% of the room for such certificates is used. " +

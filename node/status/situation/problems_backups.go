@@ -64,7 +64,7 @@ func (v *Situation) backupProblems() (list []Problem) {
 	return slices.Concat(list, b.keyProblems(), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
 }
 
-// backupsKnown reports whether there is a confirmed recovery code, and the nodes report what their backups contain.
+// backupsKnown reports whether there is a confirmed recovery code, and the coverage has been computed.
 func backupsKnown(v *Situation, _ Identity) bool {
 	b := NewBackups(v)
 	return b.Code != nil && b.Code.Confirmed && b.Coverage.Known
@@ -72,10 +72,7 @@ func backupsKnown(v *Situation, _ Identity) bool {
 
 // backupStored reports whether a backup exists that the current recovery code opens.
 func backupStored(v *Situation, id Identity) bool {
-	if c := v.BackedUp(); c.Known {
-		return backupsKnown(v, id) && c.Guards != catalog.Missing
-	}
-	return !NewBackups(v).Newest.IsZero()
+	return backupsKnown(v, id) && v.BackedUp().Guards != catalog.Missing
 }
 
 var (
@@ -211,10 +208,6 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 }
 
 var (
-	backupsUnknown = define(Kind{Code: "backups_unknown", severity: Warn, Plain: true, link: showBackups,
-		Says:   "It is not known which keys the backups contain.",
-		remedy: "Nodes report that once all of them are upgraded. Until then, run a drill to find out.",
-		causes: func(causeIndex, Problem) []problemKey { return []problemKey{{kind: upgrading}} }})
 	backupsLocal = define(Kind{Code: "backups_local", severity: Info, Plain: true, link: showBackups, visible: backupsKnown,
 		Says: "No backup is stored on another machine.",
 		remedy: "Backups are lost with their node, so add a network directory, an S3 store or an SFTP server as a destination: " +
@@ -237,10 +230,6 @@ var (
 func (b Backups) stateProblems() (list []Problem) {
 	v := b.situation()
 	c := b.Coverage
-	if !c.Known {
-		return []Problem{backupsUnknown.problem("", "")}
-	}
-
 	if !c.Away() {
 		list = append(list, b.allLocal())
 	}

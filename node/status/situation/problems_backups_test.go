@@ -44,10 +44,9 @@ func TestBackupProblems(t *testing.T) {
 			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
 		"no officer": {func(s *fsm.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
-		"older node": {func(s *fsm.State, _ *fsm.BackupRun) { s.Nodes["node2"] = fsm.Node{Protocol: 3} }, "Not known", "It is not known"},
 	} {
 		for _, protect := range []func(*fsm.State){func(*fsm.State) {}, cards} {
-			s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
+			s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: fsm.Protocol}}}
 			s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
 			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
@@ -121,7 +120,7 @@ func TestPendingBackup(t *testing.T) {
 		failure, want string
 	}{{time.Second, "", "info"}, {time.Second, "no space", "warn"}, {time.Hour, "", "warn warn warn"}} {
 		now := time.Now()
-		s := &fsm.State{Nodes: map[string]fsm.Node{"a": {Protocol: catalog.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
+		s := &fsm.State{Nodes: map[string]fsm.Node{"a": {Protocol: fsm.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
 			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}},
 			Slots:    map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
 			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}

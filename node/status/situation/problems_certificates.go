@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -14,7 +13,7 @@ import (
 )
 
 var (
-	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, LocalBefore: fsm.ProtocolSummaries, visible: expiryKnown,
+	certificateExpires = define(Kind{Code: "certificate_expires", severity: Warn, visible: expiryKnown,
 		Says:         "The certificate of a key in slot {subject} expires soon or has expired.",
 		plural:       "{count} certificates expire soon or have expired.",
 		remedy:       "Programs reject it once it has expired. Renew it on its page, with the same key.",
@@ -64,8 +63,7 @@ func expiryKnown(v *Situation, id Identity) bool {
 var (
 	expiryUnknown = define(Kind{Code: "certificate_expiry_unknown", severity: Warn, Plain: true,
 		Says:   "The expiry of certificates in slot {subject} is not known.",
-		plural: "The expiry of certificates in the slots {subjects} is not known.",
-		causes: func(causeIndex, Problem) []problemKey { return []problemKey{{kind: upgrading}} }})
+		plural: "The expiry of certificates in the slots {subjects} is not known."})
 	certificateUnreadable = define(Kind{Code: "certificate_unreadable", severity: Warn,
 		Says:   "A certificate in slot {subject} cannot be read, so its expiry is not known.",
 		plural: "Certificates in the slots {subjects} cannot be read, so their expiry is not known.",
@@ -88,11 +86,7 @@ func (v *Situation) unknownExpiryProblems() (list []Problem) {
 		return p.withLink(KeyFilter{Slot: p.Subject, Show: "unknown"}.Path("/certificates"), "Show certificates")
 	}
 
-	remedy := "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again."
-	if v.State.Protocol() < fsm.ProtocolSummaries {
-		remedy = "Upgrade all nodes, and then activate the slot once if it is closed. " +
-			"Until then, a node knows only the certificates that it has read since its start."
-	}
+	const remedy = "Activate the slot once, on a node that has its keys. All nodes then know the expiry, also after the slot is closed again."
 
 	for _, slot := range slices.Sorted(maps.Keys(unreported)) {
 		list = append(list, show(expiryUnknown.problem("", slot)).addRemedy("%s", remedy).

@@ -40,8 +40,8 @@ func (v *Situation) escrowProblems() (list []Problem) {
 		switch state := s.EscrowVerdict(e); {
 		case state == fsm.EscrowFailed:
 			failed = append(failed, fp)
-		// The copy is good, the cluster is too old to verify copies, or the copy is too new to be reported.
-		case state.Good(), s.Protocol() < fsm.ProtocolVerified, v.Now.Sub(e.Time) < verifyTimeout:
+		// The copy is good, or too new to be reported.
+		case state.Good(), v.Now.Sub(e.Time) < verifyTimeout:
 		case len(escrow.Holders(s, s.Escrow.Masters[e.Master].Slot, e.Master)) > 0: // otherwise masterLost covers it
 			waiting[coverage.EscrowCopyOf(s, fp).Needs]++
 		}

@@ -35,14 +35,7 @@ func TestAdminTokenCauses(t *testing.T) {
 // No code opens a token that is not there.
 func TestClosedSlotWithoutToken(t *testing.T) {
 	v := &Situation{Node: "node1", State: new(fsm.State)}
-	seat := fsm.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "token 12: there is no such token"}
-	for protocol, want := range map[int]bool{5: true, 6: false} {
-		v.State.Nodes = map[string]fsm.Node{"node2": {Protocol: protocol}}
-		if v.tokenAbsent(slotSeat{"ca", seat}) != want {
-			t.Errorf("protocol %d: the words alone should give %v", protocol, want)
-		}
-	}
-	seat.Reason = "other words"
+	seat := fsm.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "any words"}
 	seat.NoToken = true
 	if p := v.closedProblem([]slotSeat{{"ca", seat}}); !strings.HasPrefix(p.Remedy, "The HSM of node2 did not show") {
 		t.Error(p.Remedy)

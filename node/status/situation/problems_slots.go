@@ -145,10 +145,8 @@ func (v *Situation) brokenProblem(node string, labels []string, reason string) P
 	return p
 }
 
-// tokenAbsent reports whether the HSM did not show a token. Before protocol 6, nodes report that only in these words.
-func (v *Situation) tokenAbsent(s slotSeat) bool {
-	return s.NoToken || (v.State.Protocol() < 6 && strings.Contains(s.Reason, "there is no such token"))
-}
+// tokenAbsent reports whether the HSM did not show a token.
+func tokenAbsent(s slotSeat) bool { return s.NoToken }
 
 // closedProblem summarizes tokens that are all closed for the same reason.
 func (v *Situation) closedProblem(seats []slotSeat) Problem {
@@ -166,7 +164,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	awaited := ""
 	p := slotClosed.problem(first.Node, first.Label)
 	effect := "Applications there may not be able to use " + inflect(n, "its", "their") + " keys"
-	if i := slices.IndexFunc(seats, v.tokenAbsent); i >= 0 {
+	if i := slices.IndexFunc(seats, tokenAbsent); i >= 0 {
 		p = p.addRemedy("The HSM of %s did not show the token of %s: check first that it is connected, and was not replaced.", seats[i].Node, seats[i].Label)
 	}
 
@@ -180,12 +178,12 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Slots or with keyferry slots contribute --as ACCOUNT.", effect)
 	// The nodes store the codes of all these tokens, and each token is absent.
-	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !v.tokenAbsent(s) }):
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !s.NoToken }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
 		awaited = ": waiting for its authentication code"
-		if !slices.ContainsFunc(seats, func(s slotSeat) bool { return !v.tokenAbsent(s) }) {
+		if !slices.ContainsFunc(seats, func(s slotSeat) bool { return !s.NoToken }) {
 			awaited = ": waiting for its HSM and its authentication code"
 		}
 		p = p.addRemedy("%s until somebody enters the %s under Slots or with keyferry slots activate %s --node all.",

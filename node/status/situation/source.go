@@ -226,7 +226,7 @@ func (v *Situation) findings() *acts.Findings {
 	f := &acts.Findings{}
 	for _, p := range v.Problems() {
 		switch {
-		case !v.IsLocal(p.Kind):
+		case !KindOf(p.Kind).Local:
 		case len(f.List) == maxFindings:
 			f.More++
 		default:

@@ -148,7 +148,7 @@ func (h *history) step() string {
 		},
 		"trust": func() { s.Trust = model.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
 		"member": func() {
-			s.Nodes = model.Set(s.Nodes, node, fsm.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, fsm.Protocol, fsm.Protocol)})
+			s.Nodes = model.Set(s.Nodes, node, fsm.Node{Name: node, Joined: h.now, Protocol: pick(h, 7, fsm.Protocol, fsm.Protocol)})
 			if h.IntN(4) == 0 {
 				s.Nodes = model.Without(s.Nodes, node)
 			}

@@ -22,7 +22,7 @@ func observe(v *situation.Situation, all bool, open []fsm.Notice) (s notify.Obse
 	console := v.State.Nodes[v.Node].WebURL
 	listed := map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
-		if local := v.IsLocal(p.Kind); !listed[p.ID] && !p.Passing() && (all || local) {
+		if local := situation.KindOf(p.Kind).Local; !listed[p.ID] && !p.Passing() && (all || local) {
 			f := convert(p, v.Node, console)
 			if local {
 				f.Witness = v.Node
@@ -40,10 +40,11 @@ func observe(v *situation.Situation, all bool, open []fsm.Notice) (s notify.Obse
 	}
 
 	for _, n := range open {
-		// This node can always judge a problem of a local kind. It judges others if it checks all problems, or if the kind was local
-		// before an upgrade, since such a notice keeps its witness. Without a majority the replicated state may be out of date, so it
-		// then judges only those about itself.
-		known := v.IsLocal(n.Kind) || ((all || situation.KindOf(n.Kind).LocalBefore > 0) && (v.Status.Quorum || n.Node == v.Node))
+		// This node can always judge a problem of a local kind. It judges others if it checks all problems, or if it is their witness, as
+		// in notices from before their kind was replicated. Without a majority the replicated state may be out of date, so it then judges
+		// only those about itself.
+		judges := (all || n.Witness == v.Node) && (v.Status.Quorum || n.Node == v.Node)
+		known := situation.KindOf(n.Kind).Local || judges
 		if known && !listed[n.ID] && v.Sees(situation.Identity{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject}) {
 			s.Over = append(s.Over, n.ID)
 		}

@@ -37,7 +37,7 @@ func twoNodes() *situation.Situation {
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
 		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
 	for _, name := range []string{"node1", "node2"} {
-		s.Nodes[name] = fsm.Node{Name: name, Protocol: protocol, Status: fsm.Connected, WebURL: "https://" + name}
+		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol, Status: fsm.Connected, WebURL: "https://" + name}
 		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
 		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
 		v.Seen[name] = acts.Seen{Answers: true}
@@ -73,12 +73,6 @@ func expires(v *situation.Situation) {
 }
 func expiryUnknown(v *situation.Situation) {
 	v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "ca", Label: canary, Fingerprint: "ab"}, {Slot: "ca", Label: canary, Fingerprint: "ef", Unreadable: true}}
-}
-func upgraded(v *situation.Situation) {
-	for name, n := range v.State.Nodes {
-		n.Protocol = fsm.ProtocolSummaries
-		v.State.Nodes[name] = n
-	}
 }
 func request(v *situation.Situation) {
 	v.State.Approvals = map[string]fsm.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: fsm.Actor{Name: "alice"},
@@ -159,19 +153,19 @@ func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 	}
 }
 
-// After an upgrade only the leader reports an expiry, but the witness of an earlier notice is still asked about its end.
-func TestExpiryAcrossUpgrade(t *testing.T) {
-	before := find(t, after(expires), "certificate_expires")
-	since := find(t, after(expires, upgraded), "certificate_expires")
-	if before.ID != since.ID || before.Witness != "node1" || since.Witness != "" {
-		t.Errorf("before: %+v, since: %+v", before, since)
+// Only the leader reports an expiry. But a notice that an earlier version has stored names a witness, which is still asked about its end.
+func TestExpiryWithAWitness(t *testing.T) {
+	found := find(t, after(expires), "certificate_expires")
+	if found.Witness != "" {
+		t.Errorf("a new notice has a witness: %+v", found)
 	}
-	open := []fsm.Notice{{ID: before.ID, Kind: before.Kind, Subject: before.Subject}}
-	same := func(f notify.Problem) bool { return f.ID == since.ID }
-	if s := observe(after(expires, upgraded), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
+
+	open := []fsm.Notice{{ID: found.ID, Kind: found.Kind, Subject: found.Subject, Witness: "node1"}}
+	same := func(f notify.Problem) bool { return f.ID == found.ID }
+	if s := observe(after(expires), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
 		t.Errorf("a follower reports %+v", s)
 	}
-	if s := observe(after(upgraded), false, open); len(s.Over) != 1 {
+	if s := observe(after(), false, open); len(s.Over) != 1 {
 		t.Errorf("it does not end: %+v", s)
 	}
 }
@@ -340,29 +334,18 @@ func TestEndsAfterAStart(t *testing.T) {
 }
 
 func TestRoles(t *testing.T) {
-	state := func(protocols ...int) *fsm.State {
-		s := &fsm.State{Nodes: map[string]fsm.Node{}}
-		for i, name := range []string{"a", "b", "c"} {
-			s.Nodes[name] = fsm.Node{Protocol: protocols[i], Status: fsm.Connected}
-		}
-		return s
-	}
-
+	member := &fsm.State{Nodes: map[string]fsm.Node{"b": {Status: fsm.Connected}}}
 	for name, c := range map[string]struct {
-		state     *fsm.State
-		leader    string
-		answering []string
-		want      notify.Role
+		state  *fsm.State
+		leader string
+		want   notify.Role
 	}{
-		"leads":                     {state(4, 4, 4), "b", []string{"a", "c"}, notify.Leader},
-		"follows":                   {state(4, 4, 4), "c", []string{"c"}, notify.Follower},
-		"no majority":               {state(4, 4, 4), "", nil, notify.Alone},
-		"joins":                     {&fsm.State{}, "", nil, notify.Follower},
-		"first upgraded":            {state(3, 4, 4), "a", []string{"a", "c"}, notify.StandIn},
-		"second upgraded":           {state(4, 4, 3), "b", []string{"a", "c"}, notify.Follower},
-		"first upgraded is offline": {state(4, 4, 3), "c", []string{"c"}, notify.StandIn},
+		"leads":       {member, "b", notify.Leader},
+		"follows":     {member, "c", notify.Follower},
+		"no majority": {member, "", notify.Alone},
+		"joins":       {&fsm.State{}, "", notify.Follower},
 	} {
-		if got := role(c.state, cluster.Status{Node: "b", Leader: c.leader, Quorum: c.leader != ""}, c.answering); got != c.want {
+		if got := role(c.state, cluster.Status{Node: "b", Leader: c.leader, Quorum: c.leader != ""}); got != c.want {
 			t.Errorf("%s: role %d, want %d", name, got, c.want)
 		}
 	}

@@ -18,9 +18,6 @@ import (
 	"github.com/keyferry/keyferry/node/status/situation"
 )
 
-// protocol is the first version in which nodes send notifications and replicate their ledger.
-const protocol = 4
-
 // Attach gives a node its reporter and its findings, which use the same source as the pages. The caller runs the reporter.
 func Attach(n *node.Node, source *situation.Source, log *slog.Logger) {
 	n.SetFindings(source.Findings)
@@ -72,23 +69,19 @@ func (h *host) Standing() notify.NodeState {
 		}
 	}
 
-	s.Role = role(state, m.Cluster.Status(), s.Answering)
+	s.Role = role(state, m.Cluster.Status())
 	return s
 }
 
-// role returns the role of a running member. During an upgrade, the leader may be too old to send notifications. The upgraded node that
-// is online and first by name then stands in for it.
-func role(state *fsm.State, status cluster.Status, answering []string) notify.Role {
-	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
+// role returns the role of a running member.
+func role(state *fsm.State, status cluster.Status) notify.Role {
 	switch {
 	case state.Nodes[status.Node].Status != fsm.Connected:
 		return notify.Follower
 	case !status.Quorum:
 		return notify.Alone
-	case state.Protocol() >= protocol && status.Leader == status.Node:
+	case status.Leader == status.Node:
 		return notify.Leader
-	case state.Protocol() < protocol && !slices.ContainsFunc(answering, before):
-		return notify.StandIn
 	}
 	return notify.Follower
 }

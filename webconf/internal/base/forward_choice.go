@@ -19,9 +19,6 @@ const (
 
 const noneSelected = "Select at least one node."
 
-// protocolForward is the first protocol whose nodes take forwarded requests.
-const protocolForward = 4
-
 // A NodeOffer describes one node in a form.
 type NodeOffer struct {
 	Selected bool   // by default
@@ -60,8 +57,6 @@ func NewNodeChoice(s *situation.Situation, form string, offer func(node string) 
 		case name == s.Node:
 		case !s.Seen[name].Answers:
 			o.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
-		case s.State.Nodes[name].Protocol < protocolForward:
-			o.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
 		}
 		o.Selected = o.Selected && o.Cannot == ""
 		choice.Nodes = append(choice.Nodes, o)
@@ -119,5 +114,5 @@ func (n NodeChoice) Long() bool { return len(n.Nodes) > 12 }
 
 // Reaches reports whether a form can act on a node now.
 func Reaches(s *situation.Situation, node string) bool {
-	return node == s.Node || (s.Seen[node].Answers && s.State.Nodes[node].Protocol >= protocolForward)
+	return node == s.Node || s.Seen[node].Answers
 }

@@ -54,13 +54,8 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 	s := c.Glance()
 	l, err := s.State.CRLOf(slot, fp)
 	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp),
-		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l) && s.State.Protocol() >= fsm.ProtocolLongCRLs}
-	settings := settingsForm("revoke", st)
-	if !st.Settings.On && settings.Values.Has("automatic") && s.State.Protocol() < fsm.ProtocolAutomaticRevoking {
-		v.Signs = false // so the page leads to the settings first
-	}
-
-	v.Days = daysIn(settings)
+		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l)}
+	v.Days = daysIn(settingsForm("revoke", st))
 	if !st.Settings.On && daysIn(f) > 0 {
 		v.Days = daysIn(f)
 	}

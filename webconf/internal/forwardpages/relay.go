@@ -151,7 +151,7 @@ func showRelayError(c *base.Call, there *url.URL, err error) error {
 	switch {
 	case errors.Is(err, forward.ErrOffline), errors.Is(err, forward.ErrLost):
 		c.Console.Log.Debug("another node has not answered", "node", c.OnNode, "error", err)
-	case errors.Is(err, forward.ErrOlder), acts.IsRefusal(err):
+	case acts.IsRefusal(err):
 		status = http.StatusConflict
 	default:
 		return err

@@ -125,10 +125,6 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 // NewResultRow puts a result into words. page is the one that was asked for, or has the form.
 func NewResultRow(s *situation.Situation, r forward.Result, page string) resultRow {
 	row := resultRow{Result: r}
-	if r.Outcome == forward.Older { // it may not have that page
-		page = "/"
-	}
-
 	switch address := s.State.Nodes[r.Node].WebURL; {
 	case r.Node == s.Node:
 	case r.Reached:
@@ -155,9 +151,6 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	case forward.Offline:
 		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Offline"}
 		say("Node " + r.Node + " does not answer " + s.Node + ", so nothing was done there.")
-	case forward.Older:
-		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Older version"}
-		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
 	case forward.Skipped:
 		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}
 		row.Link = base.Crumb{}

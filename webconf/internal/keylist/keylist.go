@@ -78,7 +78,7 @@ func (l List) Columns() []listing.Column[Key] {
 	}
 }
 
-var backupOrder = []catalog.Status{catalog.Missing, catalog.Outdated, catalog.Unknown, catalog.Local, catalog.Accepted, catalog.Good}
+var backupOrder = []catalog.Status{catalog.Missing, catalog.Outdated, catalog.Local, catalog.Accepted, catalog.Good}
 
 // by compares keys by a value, which is computed once for each key, and only if the list is sorted by it.
 func by[T cmp.Ordered](l List, value func(Key) T) func(a, b Key) int {

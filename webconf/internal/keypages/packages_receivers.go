@@ -99,7 +99,7 @@ func previewOn(c *base.Call, node, digest string) receiverPreview {
 		p.Missing = true
 		p.Problem = failureReason(c, forward.ResultOf(node, answer, err))
 	} else if json.Unmarshal(answer.JSON, &p) != nil {
-		p.Problem = "This node runs an older version. Import the package on its own page."
+		p.Problem = "The answer of this node cannot be read. Import the package on its own page."
 	}
 	return p
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -147,7 +146,7 @@ func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form) S
 	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways), Fields: f, Types: fsm.KeyFamilies()}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = PolicyForm(p)
-		if p.BackupFirst || !p.Seal && s.State.Protocol() >= catalog.Protocol {
+		if p.BackupFirst || !p.Seal {
 			v.Fields.Values.Set("backup_first", "yes")
 		}
 	}

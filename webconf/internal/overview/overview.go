@@ -237,8 +237,6 @@ func (s *survey) backupCell(slot string) Cell {
 	switch {
 	case n.Total() == 0:
 		return Cell{}
-	case n[catalog.Unknown] > 0:
-		return s.cell(mute, "Not known", "older nodes do not report their backups")
 	case n[catalog.Missing]+n[catalog.Outdated] > 0:
 		return s.cell(warn, figure, "keys lack a current backup")
 	case slices.ContainsFunc(s.backups.Coverage.Incomplete, func(l catalog.Listing) bool { return l.Slot == slot }):

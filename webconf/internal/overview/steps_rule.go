@@ -6,7 +6,7 @@ import "github.com/keyferry/keyferry/cluster/fsm"
 // may well do without it.
 func (s *survey) offeringTwoPersonRule(step Step) Step {
 	set, err := fsm.PolicySetNamed(fsm.TwoPerson)
-	if err != nil || s.State.Follows(set.Adopt("")) != nil {
+	if err != nil {
 		return step
 	}
 

@@ -99,7 +99,7 @@ func Degraded(v *situation.Situation) *situation.Situation {
 	v.Seen["node3"] = acts.Seen{Answers: true, Last: v.Now, Health: acts.Health{Time: v.Now.Add(-3 * time.Minute), Admin: true, Modules: []string{"luna"}, DiskFull: true,
 		Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "Slot01", Since: v.Now.Add(-time.Minute), Why: "the module answers with CKR_DEVICE_ERROR", Cause: acts.CauseHSM}}, Unlisted: map[string]int{"Slot01": 3}}, Clock: acts.Clock{Known: true, Ahead: -3 * time.Minute}}
 	older := v.State.Nodes["node3"]
-	older.Version, older.Protocol = "0.9", 3
+	older.Version, older.Protocol = "0.9", 7
 	v.State.Nodes["node3"] = older
 	for i := range v.Slots {
 		s := &v.Slots[i]

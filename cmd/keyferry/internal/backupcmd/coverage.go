@@ -50,8 +50,6 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 	}
 
 	switch {
-	case !c.Known:
-		row("Backups", "not known until all nodes are upgraded")
 	case c.Restoring:
 		row("Backups", `incomplete: keys are not restored yet, so keep all older backups; see "keyferry backup checklist"`)
 	case !c.Complete:

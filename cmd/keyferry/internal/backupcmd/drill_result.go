@@ -61,11 +61,8 @@ func judgeDrill(ctx context.Context, cl *api.Client, id string, d syncpkg.Drill)
 
 // carry records the place of the file, after a drill in which no key has failed.
 func (r drillResult) carry(ctx context.Context, a *base.App, cl *api.Client, path, place string) error {
-	switch {
-	case r.record.Proved == r.record.OpenedOnly:
+	if r.record.Proved == r.record.OpenedOnly {
 		return errors.New("the place was not recorded, because no key was verified in its slot: activate the slots, and repeat the drill")
-	case r.SHA256 == "":
-		return errors.New("the place was not recorded, because a node runs an older program: upgrade all nodes, and repeat the drill")
 	}
 
 	b, err := api.AddCarriedBackup.Call(ctx, cl, api.AddCarriedBackupRequest{SHA256: r.SHA256, File: filepath.Base(path), Place: place})

@@ -140,7 +140,6 @@ func (a *App) NoteReview(r review.Review) {
 }
 
 // lastingRefusals are the errors of a dry run after which the real call is still made, so that the node records its refusal in the audit log.
-// NotFound also comes from an older node that has no dry runs, which then carries out the real call.
 var lastingRefusals = []api.Code{api.Denied, api.NotFound, api.Conflict, api.Invalid}
 
 // noDigest stands for the digest of a review whose dry run was refused. If the real call is not, and has consequences, they are shown.
@@ -169,7 +168,7 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 	switch {
 	case err != nil && (v.DryRun || changed || !slices.Contains(lastingRefusals, api.CodeOf(err))):
 		return api.Consent{}, err
-	case err != nil && v.required && !a.IsTerminal() && err.Error() != api.NoOperation: // --yes would not help
+	case err != nil && v.required && !a.IsTerminal(): // --yes would not help
 		return api.Consent{}, err
 	case v.DryRun:
 		v.result = &r

@@ -30,9 +30,6 @@ settings that need a restart. If the file is not valid, the daemon keeps all its
 				return err
 			}
 			r, err := api.Reload.Call(c.Context(), api.NewSocketClient(socket), api.None{})
-			if api.CodeOf(err) == api.NotFound {
-				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
-			}
 			if err = a.Show(r, err, func(row func(...any)) { row(daemon.ReloadSummary(r)) }); err == nil && len(r.Unusable) > 0 {
 				return errors.New("the configuration was reloaded, but files that it names cannot be used: " + strings.Join(r.Unusable, "; "))
 			}

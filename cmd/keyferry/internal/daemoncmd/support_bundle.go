@@ -102,9 +102,6 @@ func collectBundle(ctx context.Context, b *support.Bundle, o bundleOptions, vers
 
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
 		log, err := callWithTimeout(ctx, daemon, api.GetLog)
-		if api.CodeOf(err) == api.NotFound {
-			err = errors.New("the running daemon has an older version, which keeps no log in memory")
-		}
 		if err == nil && log.Text == "" {
 			err = errors.New("the daemon has logged nothing at its log_level")
 		}

@@ -41,7 +41,7 @@ being removed.`,
 			q := api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm, Last: last && !a.Review.Ask}
 			done, err := api.RemoveKey.Call(c.Context(), a.Client(), q)
 			if err != nil {
-				return base.SuggestFlag(err, "last", "--last-copy") // only an older node refuses without an ID
+				return err
 			}
 
 			a.Result = done

@@ -37,9 +37,7 @@ func keyTable(d api.GetKeyResponse, slots slotList, row func(...any)) {
 	row("ID", base.OrDash(d.Key.ID))
 	row("Type", d.TypeWords()+", "+d.Key.Class+" key")
 	row("Fingerprint", d.Key.Fingerprint)
-	if d.Use != "" { // a node of an earlier release does not send it
-		row("Purpose", d.Use)
-	}
+	row("Purpose", d.Use)
 	row("First seen", base.Ago(d.Since))
 	backupRows(d.BackedUp.Key, row)
 	keyCustodyRows(d, row)

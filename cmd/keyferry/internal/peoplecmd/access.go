@@ -39,9 +39,6 @@ func accessTable(a explain.Answer, row func(...any)) {
 	}
 
 	base.PrintParagraph("", a.Summary, row)
-	if a.Warning != "" {
-		base.PrintParagraph("", "Warning: "+a.Warning, row)
-	}
 
 	accessSections(a.Sections, row)
 	row("")

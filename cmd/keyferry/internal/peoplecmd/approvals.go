@@ -133,7 +133,6 @@ func approvalTable(v approvals.View, row func(...any)) {
 		} else {
 			row("Who would gain access:")
 		}
-		base.PrintParagraph("", o.Warning, row)
 		accessSections(o.Sections, row)
 	}
 }

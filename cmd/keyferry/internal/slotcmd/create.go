@@ -148,7 +148,7 @@ func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot)
 
 	p := back.Proposal
 	if p == nil {
-		return errors.New("the node runs an older version, which does not know --for: upgrade it, or give --mode and --sync instead")
+		return errors.New("the node has proposed no settings: give --mode and --sync instead of --for")
 	}
 
 	n.Mode = cmp.Or(n.Mode, p.Mode)
@@ -210,9 +210,6 @@ func inspectToken(ctx context.Context, a *base.App, n slots.NewSlot) error {
 
 	// This call prepares the review, so it does not use the client that reviews.
 	_, err := api.InspectToken.Call(ctx, a.Node, slots.ExistingToken{Label: n.Label, Module: n.Module, Serial: n.Serial, Code: n.Code, OrNew: n.OrNew})
-	if err != nil && err.Error() == api.NoOperation { // the node is not upgraded yet
-		return nil
-	}
 	return err
 }
 
@@ -278,7 +275,7 @@ func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error
 // codeOfNewSlot determines the mode of a new slot if none was chosen, and prompts for the code that it needs.
 func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	back, err := api.PreviewSlot.Call(ctx, a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial})
-	if err != nil && api.CodeOf(err) != api.NotFound { // the daemon may not be restarted yet after an upgrade
+	if err != nil {
 		return err
 	}
 	if back.Note != "" {

@@ -30,7 +30,7 @@ For several nodes, one ID covers all, and is checked before the first of them re
 		RunE: func(c *cobra.Command, args []string) error {
 			a.ConfirmByReview()
 			l, err := api.RemoveSlot.Call(c.Context(), a.Client(), api.RemoveSlotRequest{SlotRef: base.SlotRef(args), Confirm: yes})
-			return a.Show(l, base.SuggestFlag(err, "confirm", "--yes"), func(row func(...any)) { // only an older node refuses without an ID
+			return a.Show(l, err, func(row func(...any)) {
 				row("Slot", l.Slot+" was removed from "+l.Node)
 				row("Token", tokenLeft(l))
 				row("", l.WayBack())
@@ -66,9 +66,6 @@ func tokenLeft(l slots.Leaving) string {
 // until then another one has the keys.
 func confirmRemovals(ctx context.Context, a *base.App, slot string, nodes []string) error {
 	list, err := api.GetSlotLosses.Call(ctx, a.Client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})
-	if api.CodeOf(err) == api.NotFound { // an older daemon does not have this operation
-		return nil
-	}
 	if refusal := slots.Unconfirmed(list...); refusal != nil {
 		return a.ConfirmLoss(base.Printable(refusal.Error())+".", fsm.LossID(refusal))
 	}
