@@ -36,22 +36,8 @@ it.`,
 
 			if again {
 				awaitOwner(c.Context(), cl)
-			} else {
-				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})
-				if err != nil {
-					return err
-				}
-
-				if a.Format == base.FormatJSON { // now, because it has to be typed back
-					err = a.PrintJSON(made)
-				} else {
-					_, err = fmt.Fprintln(a.Out, made.Code)
-				}
-				if err != nil {
-					return err
-				}
-				fmt.Fprintln(a.Err, "Write this recovery code on paper, and keep it where a fire or a thief does not get it together with the backups.")
-				fmt.Fprintln(a.Err, "It counts only once you have typed it back. An earlier one from this node that you never typed back is void.")
+			} else if err := showNewCode(c.Context(), a, cl, replace); err != nil {
+				return err
 			}
 
 			v, unconfirmed, err := confirmCode(c.Context(), a, cl, again)
@@ -85,6 +71,27 @@ it.`,
 	})
 	c.MarkFlagsMutuallyExclusive("again", base.IfNotExistsFlag)
 	return c
+}
+
+// showNewCode has the node create a recovery code, and prints it with what to do next.
+func showNewCode(ctx context.Context, a *base.App, cl *api.Client, replace bool) error {
+	made, err := api.CreateRecoveryCode.Call(ctx, cl, api.CreateRecoveryCodeRequest{Replace: replace})
+	if err != nil {
+		return err
+	}
+
+	if a.Format == base.FormatJSON { // now, because it has to be typed back
+		err = a.PrintJSON(made)
+	} else {
+		_, err = fmt.Fprintln(a.Out, made.Code)
+	}
+	if err != nil {
+		return err
+	}
+
+	fmt.Fprintln(a.Err, "Write this recovery code on paper, and keep it where a fire or a thief does not get it together with the backups.")
+	fmt.Fprintln(a.Err, "It counts only once you have typed it back. An earlier one from this node that you never typed back is void.")
+	return nil
 }
 
 // discardCode makes the node forget the code that it has shown, also after an interrupt, and says whether that has worked.

@@ -1,6 +1,7 @@
 package certcmd
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
@@ -57,13 +58,7 @@ CA, and does not expire. A real certificate replaces it without --replace.`,
 				plan, err := api.PreviewCertificate.Call(c.Context(), a.Client(), q)
 				return showPlan(a, plan, err)
 			}
-
-			made, err := api.CreateCertificate.Call(c.Context(), a.Client(), q)
-			if err != nil || a.Format == base.FormatJSON {
-				return a.Show(made, err, nil)
-			}
-			defer printRemarks(a, made.Remarks)
-			return showCertificate(a, made.Status, nil)
+			return createCertificate(c.Context(), a, q)
 		},
 	}
 
@@ -81,6 +76,16 @@ CA, and does not expire. A real certificate replaces it without --replace.`,
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingCertificate(a, c, args, o)
 	})
+}
+
+// createCertificate has the node sign a certificate, and prints it.
+func createCertificate(ctx context.Context, a *base.App, q api.CertificateOrder) error {
+	made, err := api.CreateCertificate.Call(ctx, a.Client(), q)
+	if err != nil || a.Format == base.FormatJSON {
+		return a.Show(made, err, nil)
+	}
+	defer printRemarks(a, made.Remarks)
+	return showCertificate(a, made.Status, nil)
 }
 
 // replacedBy returns the SHA-256 of the certificate that an order replaces. Only a real certificate may replace a placeholder unasked.

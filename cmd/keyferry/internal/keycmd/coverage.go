@@ -64,21 +64,7 @@ also as JSON.`,
 				list, err := listKeyless(c.Context(), a, slot)
 				return a.Show(list, err, func(row func(...any)) { keylessTable(list, why, row) })
 			}
-			list, err := api.ListKeys.Call(c.Context(), a.Client(), api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text})
-			return a.Show(list, err, func(row func(...any)) {
-				coverageTable(list, slotsOnDemand(c.Context(), a), row)
-				sameTable(list, row)
-				deletedTable(list, row)
-				if why {
-					reasonTable(list, row)
-				}
-				if show == "gaps" {
-					acceptedGaps(c.Context(), a, api.ListKeysRequest{Slot: slot, Text: text}, on, row)
-				}
-				if !filtered {
-					addKeyless(c.Context(), a, slot, why, row)
-				}
-			})
+			return showCoverage(c.Context(), a, api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text}, why)
 		},
 	}
 	c.Flags().BoolVar(&gaps, "gaps", false, "only keys that are not on every node")
@@ -90,6 +76,25 @@ also as JSON.`,
 	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
 	c.Flags().BoolVar(&why, "why", false, "show why a key is not on a node, and what to do")
 	return c
+}
+
+// showCoverage prints the keys that q selects, and the tables that follow them. why adds the reason for each gap.
+func showCoverage(ctx context.Context, a *base.App, q api.ListKeysRequest, why bool) error {
+	list, err := api.ListKeys.Call(ctx, a.Client(), q)
+	return a.Show(list, err, func(row func(...any)) {
+		coverageTable(list, slotsOnDemand(ctx, a), row)
+		sameTable(list, row)
+		deletedTable(list, row)
+		if why {
+			reasonTable(list, row)
+		}
+		if q.Show == "gaps" {
+			acceptedGaps(ctx, a, api.ListKeysRequest{Slot: q.Slot, Text: q.Text}, q.Node, row)
+		}
+		if q.Show+q.Node+q.Text == "" {
+			addKeyless(ctx, a, q.Slot, why, row)
+		}
+	})
 }
 
 // acceptedGaps names the keys that are no gaps only because somebody has accepted that they stay where they are. node may be empty.

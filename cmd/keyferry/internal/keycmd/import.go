@@ -48,6 +48,22 @@ func (f importFile) existing(ctx context.Context, a *base.App, slot string, n is
 	return existingImport(ctx, a, slot, n, f.key)
 }
 
+// purpose returns the purpose of the key, which its certificate decides. It refuses another wanted one, unless the user has added --confirm.
+// An unknown purpose is left for the node to refuse.
+func (f importFile) purpose(wanted string, consent issuing.Consent) (string, error) {
+	if len(f.key.Own) == 0 {
+		return wanted, nil
+	}
+
+	certified := issuing.KindFor(f.key.Own[0], wanted)
+	wanted = cmp.Or(wanted, certified)
+	if wanted != certified && slices.Contains(fsm.KeyKinds(), wanted) && !consent.Confirm {
+		return "", fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
+			"Leave out --purpose %s", certified, wanted)
+	}
+	return wanted, nil
+}
+
 func keysImport(a *base.App) *cobra.Command {
 	var n issuing.NewKey
 	var choice string
@@ -76,8 +92,7 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			if err != nil {
 				return err
 			}
-			key := file.key
-			defer clear(key.Private)
+			defer clear(file.key.Private)
 
 			// After an error, either the slot lacks the key, or the import reports the cause.
 			known, lookup := findInSlot(c.Context(), a, args[0], file)
@@ -87,14 +102,8 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			}
 			n.Label = cmp.Or(n.Label, known.Key.Label)
 
-			if len(key.Own) > 0 {
-				kind := issuing.KindFor(key.Own[0], n.Kind)
-				// The certificate decides the purpose. Refuse a different --purpose, unless the user has added --confirm. An unknown purpose
-				// is left for the node to refuse.
-				if n.Kind = cmp.Or(n.Kind, kind); n.Kind != kind && slices.Contains(fsm.KeyKinds(), n.Kind) && !consent.Confirm {
-					return fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
-						"Leave out --purpose %s", kind, n.Kind)
-				}
+			if n.Kind, err = file.purpose(n.Kind, consent); err != nil {
+				return err
 			}
 
 			return a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
@@ -104,16 +113,7 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 				if known.Remedies != nil && known.Remedies.ImportOn != "" {
 					return importOriginal(c.Context(), a, known, n, file, consent)
 				}
-
-				fingerprint, err := importKey(c.Context(), a, args[0], n, key, file.send)
-				if err != nil {
-					return err
-				}
-				a.Result = importedKey{args[0], n.Label, fingerprint}
-				if wrapped.given() && len(key.Own) == 0 {
-					return nil
-				}
-				return importCertificatesOf(c.Context(), a, api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
+				return importWithCertificates(c.Context(), a, args[0], n, file, wrapped.given(), consent)
 			})
 		},
 	}
@@ -128,6 +128,20 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 	c.Flags().BoolVar(&n.Uncertified, "no-certificate", false, "the key needs no certificate")
 	base.ConfirmFlag(c, &consent)
 	return base.AddIfNotExistsFlag(c)
+}
+
+// importWithCertificates imports the key of a file as a new one, and then its certificates.
+func importWithCertificates(ctx context.Context, a *base.App, slot string, n issuing.NewKey, file importFile, wrapped bool, consent issuing.Consent) error {
+	fingerprint, err := importKey(ctx, a, slot, n, file.key, file.send)
+	if err != nil {
+		return err
+	}
+
+	a.Result = importedKey{slot, n.Label, fingerprint}
+	if wrapped && len(file.key.Own) == 0 {
+		return nil
+	}
+	return importCertificatesOf(ctx, a, api.KeyRef{Slot: slot, Key: fingerprint}, file.key, consent)
 }
 
 // readImport reads a key file or a wrapped key.
