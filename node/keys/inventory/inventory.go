@@ -416,23 +416,7 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	s.agreed = s.agreed || (len(reports)+len(early) == 0 && len(s.held) == len(known))
 	reports, due := s.gaps.report(state, label, k.h.Name(), reports, now)
 	again = retry.Soonest(again, due)
-	s.formerly.markIdentified(reports)
-	s.ofDevice.mark(reports)
-	k.markWiped(state, label, s, reports)
-	if err := k.marks.markDeleted(ctx, state, label, token, reports, s.following); err != nil {
-		return again, err
-	}
-
-	k.noteRemovals(label, token, reports)
-	err = k.markChanges(ctx, label, s, token, changesIn(reports, known))
-	if errors.Is(err, errOldState) {
-		return again, err
-	}
-	if err != nil {
-		return again, errors.Join(err, k.reportLosses(ctx, reports))
-	}
-
-	if err := k.addRevision(label, reports); err != nil {
+	if err := k.markReports(ctx, state, label, s, token, reports, known); err != nil {
 		return again, err
 	}
 
@@ -450,6 +434,27 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	s.unlisted = unlisted
 	k.mu.Unlock()
 	return retry.Soonest(again, later), k.forgetChanges(label, s)
+}
+
+// markReports adds to the reports of a scan what the node knows beyond the listing of the token. known has the keys that the state lists.
+func (k *Keys) markReports(ctx context.Context, state *fsm.State, label string, s *slotScan, token *hsm.Token, reports []*fsm.ReportKeys,
+	known map[string]fsm.Held) error {
+	s.formerly.markIdentified(reports)
+	s.ofDevice.mark(reports)
+	k.markWiped(state, label, s, reports)
+	if err := k.marks.markDeleted(ctx, state, label, token, reports, s.following); err != nil {
+		return err
+	}
+
+	k.noteRemovals(label, token, reports)
+	err := k.markChanges(ctx, label, s, token, changesIn(reports, known))
+	if errors.Is(err, errOldState) {
+		return err
+	}
+	if err != nil {
+		return errors.Join(err, k.reportLosses(ctx, reports))
+	}
+	return k.addRevision(label, reports)
 }
 
 // forReport returns the key h, which a scan has found under the fingerprint fp, with its obstacle, history, version and purpose.

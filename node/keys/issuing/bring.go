@@ -187,37 +187,22 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 	}
 
 	made := i.created(slot, key)
+	made.Limit = deriveWarning(made.Type, n.Decrypt)
 	if original {
 		made.Label = held.Label // the key may have only the label of its certificate
 	}
-	made.Limit = deriveWarning(made.Type, n.Decrypt)
-	o, err := token.Objects(ctx, 0, false)
-	if err != nil {
-		return Created{}, err
-	}
-
-	if err := checkNotImported(slot, key, o.Keys); err != nil {
-		return Created{}, err
-	}
 
 	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
-	if err := i.checkNamesFree(ctx, token, slot, spec, key.Public); err != nil { // a dry run ends with the review
+	o, err := i.checkImportable(ctx, token, slot, spec, key) // now, because a dry run ends with the review
+	if err != nil {
 		return Created{}, err
 	}
 
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), %s, on node/%s", made.Type, n.names(key.ID), acts.Short(made.Fingerprint), origin, i.h.Name())}
-	keepsProtection := fsm.OnlySealed(i.h.State(), slot, made.Fingerprint)
-	if n.Escrow || keepsProtection { // the cluster protects only a key that the act names
-		act.Key = fsm.ActKey{Fingerprint: made.Fingerprint, Label: n.Label}
-	}
-	if keepsProtection && i.h.State().Protocol() < fsm.ProtocolPromises {
-		return Created{}, acts.Refuse("this key is non-extractable in slot %q, and its new copies keep that protection only once all nodes are upgraded", slot)
-	}
-	if n.Escrow {
-		if err := i.Escrow.Prepare(slot, &act); err != nil {
-			return Created{}, err
-		}
+	keepsProtection, err := i.protectImport(slot, made.Fingerprint, n, &act)
+	if err != nil {
+		return Created{}, err
 	}
 
 	if err := i.review(ctx, slot, act); err != nil { // before the token gets a transport key
@@ -247,6 +232,35 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
 	}
 	return made, err
+}
+
+// checkImportable refuses a key if the token has it already, or uses its names. It returns the objects of the token.
+func (i *Issuing) checkImportable(ctx context.Context, token *hsm.Token, slot string, spec hsm.KeySpec, key hsm.Key) (hsm.Objects, error) {
+	o, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return o, err
+	}
+	if err := checkNotImported(slot, key, o.Keys); err != nil {
+		return o, err
+	}
+	return o, i.checkNamesFree(ctx, token, slot, spec, key.Public)
+}
+
+// protectImport adds to the act of an import what the cluster needs to protect the key. It reports whether the key becomes non-extractable,
+// as its other copies are.
+func (i *Issuing) protectImport(slot, fingerprint string, n NewKey, act *acts.Act) (sealed bool, err error) {
+	sealed = fsm.OnlySealed(i.h.State(), slot, fingerprint)
+	if sealed && i.h.State().Protocol() < fsm.ProtocolPromises {
+		return false, acts.Refuse("this key is non-extractable in slot %q, and its new copies keep that protection only once all nodes are upgraded", slot)
+	}
+
+	if n.Escrow || sealed { // the cluster protects only a key that the act names
+		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: n.Label}
+	}
+	if n.Escrow {
+		return sealed, i.Escrow.Prepare(slot, act)
+	}
+	return sealed, nil
 }
 
 // checkNotImported refuses a key that is among those of a token. The reason acts.KeyImported says that it has the same label there.

@@ -129,18 +129,9 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 	if d.cert, d.old, err = h.contents(o.Wanted, pathLength); err != nil {
 		return h, nil, err
 	}
-	// A responder's certificate may be self-signed only if it renews one that already was.
-	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
-		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
-			"choose that CA key, or create a request")}
+	if err := d.checkUse(h); err != nil {
+		return h, nil, err
 	}
-
-	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
-		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
-		return h, nil, fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
-			"or first change the purpose of the key (\"keyferry keys purpose\")")}
-	}
-
 	if err := i.checkReplaces(h, o.Replaces); err != nil {
 		return h, nil, err
 	}
@@ -180,6 +171,22 @@ func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerp
 		d.record.Signer = d.signingKey.slot
 	}
 	return h, d, nil
+}
+
+// checkUse refuses a certificate for the key h that cannot serve its purpose, or that would change the purpose of a CA key unnoticed.
+func (d *draft) checkUse(h tokenKey) error {
+	// A responder's certificate may be self-signed only if it renews one that already was.
+	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
+		return fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
+			"choose that CA key, or create a request")}
+	}
+
+	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
+		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
+		return fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
+			"or first change the purpose of the key (\"keyferry keys purpose\")")}
+	}
+	return nil
 }
 
 // checkReplaces refuses to replace a certificate that the author of an order has not seen.
