@@ -37,7 +37,7 @@ func downloaded(t testing.TB, m *Member) []byte {
 
 func drill(t testing.TB, m *Member, file []byte, code string) (acts.Job, error) {
 	t.Helper()
-	job, _, err := m.Restores.Drill(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	job, _, err := m.Restores.Drill(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err != nil {
 		return acts.Job{}, err
 	}

@@ -130,7 +130,7 @@ func (c *rsaCluster) lose(t *testing.T, m *Member, labels ...string) {
 
 func (c *rsaCluster) open(t *testing.T, m *Member, file []byte) restore.Opened {
 	t.Helper()
-	r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(c.code))
+	r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(c.code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

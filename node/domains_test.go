@@ -127,7 +127,7 @@ func awaitProtected(t *testing.T, key hsm.Key, members ...*Member) (p *coverage.
 
 func restoreFrom(t *testing.T, m *Member, file []byte, code string, keys ...string) {
 	t.Helper()
-	opened, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), vault)
+	opened, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil, vault)
 	if err == nil {
 		_, err = restoreKeys(t, m, restore.Choice{ID: opened.ID, Keys: keys, Destroyed: true})
 	}

@@ -66,7 +66,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 			t.Errorf("the drill of %d keys: %+v", n, d)
 		}
 
-		opened, err := c.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+		opened, err := c.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -299,7 +299,7 @@ func (c pqCluster) backup(t *testing.T) {
 
 	for m, want := range map[*Member]int{c.members[2]: len(c.keys) + 1, c.members[3]: 0} {
 		nodetest.Eventually(t, "its HSM is tested", func() bool { return want == 0 || m.State().Slots["pq"].Seats[m.Name()].MLDSA != "" })
-		opened, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+		opened, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -39,7 +39,7 @@ func TestWrappedKeyArrives(t *testing.T) {
 	code := recoveryCode(t, first)
 	backup := downloaded(t, first)
 	nodetest.CatchUp(t, first, members[2])
-	opened := need(members[2].Restores.Open(ctx, console, bytes.NewReader(backup), int64(len(backup)), []byte(code)))(t)
+	opened := need(members[2].Restores.Open(ctx, console, bytes.NewReader(backup), int64(len(backup)), []byte(code), nil))(t)
 	need(restoreKeys(t, members[2], restore.Choice{ID: opened.ID}))(t)
 
 	for _, m := range members {

@@ -246,7 +246,7 @@ func restores(t *testing.T, m rigNode, code string, keys ...rigKey) bool {
 		t.Fatal(err)
 	}
 
-	opened, err := m.Restores.Open(t.Context(), console, file, size, []byte(code), rigSlot)
+	opened, err := m.Restores.Open(t.Context(), console, file, size, []byte(code), nil, rigSlot)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 
 	opened := func() restore.Opened { // and the first card is read
 		t.Helper()
-		r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+		r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +156,7 @@ func TestCardsAreRecorded(t *testing.T) {
 		}
 	}
 
-	_, drill, err := m.Restores.Drill(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	_, drill, err := m.Restores.Drill(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestCardsAreRecorded(t *testing.T) {
 	}
 	recorded("backup.read-card", drill.Cards.Number, "Anna")
 
-	r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

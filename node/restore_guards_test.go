@@ -61,7 +61,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	file, code := lastBackup(t, old)
 	restoreRoot := func(m *Member, foreign bool) {
 		t.Helper()
-		open, err := m.Restores.Open(ctx, console, bytes.NewReader(file), int64(len(file)), []byte(code), "root")
+		open, err := m.Restores.Open(ctx, console, bytes.NewReader(file), int64(len(file)), []byte(code), nil, "root")
 		must(err)
 		_, err = restoreKeys(t, m, restore.Choice{ID: open.ID, Foreign: foreign})
 		must(err)

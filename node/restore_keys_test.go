@@ -69,7 +69,7 @@ func keysBackedUp(t testing.TB, m *Member, code *backup.Code, change ...func(*ba
 
 func openKeys(t testing.TB, m *Member, file []byte, code *backup.Code, slots ...string) (restore.Opened, error) {
 	t.Helper()
-	return m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), code.Text(), slots...)
+	return m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), code.Text(), nil, slots...)
 }
 
 func restoreKeys(t testing.TB, m *Member, r restore.Choice) (acts.ImportReport, error) {
@@ -292,7 +292,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, m, code)
 	open := func(slots ...string) (restore.Opened, error) {
-		return m.Restores.Open(t.Context(), carl, bytes.NewReader(file), int64(len(file)), code.Text(), slots...)
+		return m.Restores.Open(t.Context(), carl, bytes.NewReader(file), int64(len(file)), code.Text(), nil, slots...)
 	}
 
 	r, err := open()

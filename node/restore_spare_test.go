@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"crypto/ecdh"
 	"crypto/rand"
 	"strings"
@@ -70,8 +69,8 @@ func TestSpareCardOpensOlderBackups(t *testing.T) {
 		}
 	}
 
-	openWith := func(ctx context.Context, file []byte) (restore.Opened, error) {
-		return m.Restores.Open(ctx, console, bytes.NewReader(file), int64(len(file)), []byte(code), "demo")
+	openWith := func(file []byte, spareCards ...spares.File) (restore.Opened, error) {
+		return m.Restores.Open(ctx, console, bytes.NewReader(file), int64(len(file)), []byte(code), spareCards, "demo")
 	}
 
 	choose("Anna", "Bob") // the domain keeps the first backup key
@@ -80,8 +79,8 @@ func TestSpareCardOpensOlderBackups(t *testing.T) {
 	last := backupOf(t, m)
 	spare, file := spareCardOf(t, m, anna, need(backup.Peek(bytes.NewReader(downloadedOnly), int64(len(downloadedOnly))))(t).Lock)
 
-	giveCards(t, m, need(openWith(ctx, downloadedOnly))(t), spare, bob)
-	r := need(openWith(ctx, last))(t)
+	giveCards(t, m, need(openWith(downloadedOnly))(t), spare, bob)
+	r := need(openWith(last))(t)
 	need(m.Restores.GiveCard(ctx, console, r.ID, cardAnswers(t, r.Cards.Text, spare)))(t)
 	if _, err := m.Restores.GiveCard(ctx, console, r.ID, cardAnswers(t, r.Cards.Text, anna)); !acts.IsRefusal(err) {
 		t.Fatalf("the original after its spare: %v", err)
@@ -94,15 +93,15 @@ func TestSpareCardOpensOlderBackups(t *testing.T) {
 	}
 
 	choose(checkOf(spare), "Bob") // the original is lost
-	giveCards(t, m, need(openWith(ctx, last))(t), bob, spare)
+	giveCards(t, m, need(openWith(last))(t), bob, spare)
 
 	choose(checkOf(anna), "Bob")
-	if r := need(openWith(ctx, last))(t); r.Cards.Cards[0].Spares != "" {
+	if r := need(openWith(last))(t); r.Cards.Cards[0].Spares != "" {
 		t.Errorf("the removed spare is asked for: %+v", r.Cards)
 	}
 
-	withFile := spares.WithFiles(ctx, []spares.File{need(spares.Parse(file))(t)})
-	if _, err := openWith(withFile, last); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "was removed") {
+	removed := need(spares.Parse(file))(t)
+	if _, err := openWith(last, removed); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "was removed") {
 		t.Errorf("the file of the removed spare: %v", err)
 	}
 	if left := spares.In(m.State().Backup.Cards.Lock); len(left) > 0 {

@@ -81,7 +81,7 @@ func TestDataKeys(t *testing.T) {
 	code := recoveryCode(t, first)
 	file := downloaded(t, first)
 	nodetest.CatchUp(t, first, restoring)
-	opened, err := restoring.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	opened, err := restoring.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err == nil {
 		_, err = restoreKeys(t, restoring, restore.Choice{ID: opened.ID})
 	}

@@ -307,7 +307,7 @@ func TestRestoreAfterRemoval(t *testing.T) {
 	deleteToken(t, d.m, d.remove(d.carl, "ca").Serial)
 
 	d.must(d.create(d.carl, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}))
-	opened, err := d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
+	opened, err := d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	d.must(err)
 	if _, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "not admitted") {
 		t.Fatalf("a restore to a token with carl's own code: %v", err)
@@ -315,7 +315,7 @@ func TestRestoreAfterRemoval(t *testing.T) {
 
 	_, err = d.m.Slots.Admit(t.Context(), console, "ca", d.m.Name())
 	d.must(err)
-	opened, err = d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code))
+	opened, err = d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	d.must(err)
 	jobs, err := d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID})
 	d.must(err)

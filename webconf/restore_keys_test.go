@@ -229,12 +229,12 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a, file, code := backedUp(t)
-	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}, bytes.NewReader(file), int64(len(file)), []byte(code))
+	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	job, _, err := a.Restores.Drill(t.Context(), root, bytes.NewReader(file), int64(len(file)), []byte(code))
+	job, _, err := a.Restores.Drill(t.Context(), root, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -124,7 +124,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 
 	content, err := io.ReadAll(file)
 	must(err)
-	job, _, err := a.Restores.Drill(ctx, root, bytes.NewReader(content), int64(len(content)), code)
+	job, _, err := a.Restores.Drill(ctx, root, bytes.NewReader(content), int64(len(content)), code, nil)
 	drill := finish(job, err)
 	must(nodes[1].Slots.Deactivate(ctx, root, hiddenSlot))
 

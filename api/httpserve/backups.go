@@ -28,7 +28,7 @@ func OpenBackup(c echo.Context, m *node.Member, actor fsm.Actor) (restore.Opened
 	if err := f.read(c, m); err != nil {
 		return restore.Opened{}, err
 	}
-	return m.Restores.Open(spares.WithFiles(c.Request().Context(), f.spares), actor, f.file, f.size, f.code, f.slots...)
+	return m.Restores.Open(c.Request().Context(), actor, f.file, f.size, f.code, f.spares, f.slots...)
 }
 
 // StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
@@ -39,7 +39,7 @@ func StartDrill(c echo.Context, m *node.Member, actor fsm.Actor) (*acts.Job, *re
 	if err := f.read(c, m); err != nil {
 		return nil, nil, err
 	}
-	return m.Restores.Drill(spares.WithFiles(c.Request().Context(), f.spares), actor, f.file, f.size, f.code, f.slots...)
+	return m.Restores.Drill(c.Request().Context(), actor, f.file, f.size, f.code, f.spares, f.slots...)
 }
 
 // RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.

@@ -64,7 +64,7 @@ func BenchmarkBackup(b *testing.B) {
 
 		checks := measure(b, func() { openAndSign(b, t, blobs) })
 		drill := measure(b, func() {
-			job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery))
+			job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery), nil)
 			c.finish(b, m)(job, err)
 		})
 

@@ -92,7 +92,9 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 		by.object = "slot/" + packages[0].Head.Header.Slot
 		by.purpose = "to restore keys; backup " + m.ID
 	}
-	return rs.collect(ctx, by, b.lock, card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}, names)
+
+	request := card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}
+	return rs.collect(ctx, by, b.lock, b.spareCards, request, names)
 }
 
 // holderNames returns the holder of each share of a lock, or "". A spare names the holder after its original was removed.
@@ -100,11 +102,11 @@ func holderNames(lock hsm.Lock, b fsm.Backup) []string {
 	return backups.HolderNames(spares.Extend(lock, spares.Usable(b)), b.Cards.Known)
 }
 
-// withSpares adds to a lock the spare cards that the state, the request and the files of a guided restore name.
-func (rs *Restores) withSpares(ctx context.Context, lock hsm.Lock) (hsm.Lock, error) {
+// withSpares adds to a lock the spare cards that the state, the given files and those of a guided restore name.
+func (rs *Restores) withSpares(lock hsm.Lock, files []spares.File) (hsm.Lock, error) {
 	known := rs.h.State().Backup
 	var given []spares.Share
-	for _, f := range spares.Given(ctx) {
+	for _, f := range files {
 		if _, held := spares.Held(lock, f.Shares[0].Point); held { // the backup is newer than the spare
 			continue
 		}
@@ -133,13 +135,13 @@ type cardAsker struct {
 
 // collect starts a request to the cards that open a lock. It audits the request's number before anyone sees it, so that card holders
 // can verify that the request comes from a node.
-func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, q card.Request, names []string) (*cardRound, error) {
+func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, files []spares.File, q card.Request, names []string) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
 		return nil, err
 	}
 
-	if lock, err = rs.withSpares(ctx, lock); err != nil {
+	if lock, err = rs.withSpares(lock, files); err != nil {
 		return nil, err
 	}
 

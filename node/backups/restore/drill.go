@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/drills"
+	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -31,7 +32,8 @@ const maxStoredDrills = 10
 
 // Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
-func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (*acts.Job, *Opened, error) {
+func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte,
+	spareCards []spares.File, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
 	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
 		return nil, nil, err
@@ -53,6 +55,7 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 	if err != nil {
 		return nil, nil, err
 	}
+	b.spareCards = spareCards
 
 	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*fsm.State, error) { return backupState(b.file, code) }))
 	if err != nil {

@@ -12,7 +12,7 @@ func (m *machine) drill(slot string) fsm.Drill {
 	t := m.t
 	t.Helper()
 	file := bytes.NewReader(recorded().file)
-	job, _, err := m.Drill(t.Context(), console, file, file.Size(), []byte(recorded().Recovery), slot)
+	job, _, err := m.Drill(t.Context(), console, file, file.Size(), []byte(recorded().Recovery), nil, slot)
 	if err == nil {
 		_, err = m.h.Jobs.Wait(t.Context(), job)
 	}

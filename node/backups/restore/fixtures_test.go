@@ -164,7 +164,7 @@ func (m *machine) open(slots ...string) Opened {
 
 func (m *machine) openAs(actor fsm.Actor, code []byte, slots ...string) (Opened, error) {
 	file := bytes.NewReader(recorded().file)
-	return m.Open(m.t.Context(), actor, file, file.Size(), code, slots...)
+	return m.Open(m.t.Context(), actor, file, file.Size(), code, nil, slots...)
 }
 
 // sent returns the commands of a type that the cluster has accepted.

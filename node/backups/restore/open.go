@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -27,8 +28,10 @@ import (
 )
 
 // Open opens the keys in a backup with the recovery code, which it clears. It previews a restore of the named slots, or of all by
-// default. It verifies the backup before the HSM sees any of it, and imports no key.
-func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
+// default. It verifies the backup before the HSM sees any of it, and imports no key. spareCards has the files that let newer spare cards
+// open the backup.
+func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte,
+	spareCards []spares.File, slots ...string) (Opened, error) {
 	defer clear(typed)
 	if err := rs.mayRestore(actor, slots); err != nil {
 		return Opened{}, err
@@ -44,6 +47,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 	if err != nil {
 		return Opened{}, err
 	}
+	b.spareCards = spareCards
 
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
@@ -230,6 +234,8 @@ type backupKeys struct {
 	levels   map[string]int             // by slot: security level of the token that the keys were on
 	domains  map[string]fsm.Domain      // by slot
 	under    map[string]fsm.WrappingKey // by slot
+
+	spareCards []spares.File // that came with the request
 }
 
 // readKeys verifies a backup, its origin, and each package with keys.

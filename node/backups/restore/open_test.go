@@ -111,6 +111,6 @@ func TestDamagedBackupIsRefusedBeforeAnHSMSeesIt(t *testing.T) {
 	damaged := bytes.Clone(recorded().file)
 	damaged[len(damaged)/2] ^= 1
 
-	_, err := m.Open(t.Context(), console, bytes.NewReader(damaged), int64(len(damaged)), []byte(recorded().Recovery))
+	_, err := m.Open(t.Context(), console, bytes.NewReader(damaged), int64(len(damaged)), []byte(recorded().Recovery), nil)
 	checkRefusal(t, err, "is damaged")
 }

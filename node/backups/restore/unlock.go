@@ -57,7 +57,7 @@ func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, 
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
 	by := cardAsker{u.Actor, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
 	var err error
-	if r.cards, err = rs.collect(ctx, by, u.Lock, request, holderNames(u.Lock, s.Backup)); err != nil {
+	if r.cards, err = rs.collect(ctx, by, u.Lock, nil, request, holderNames(u.Lock, s.Backup)); err != nil {
 		return nil, err
 	}
 

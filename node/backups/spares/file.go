@@ -2,7 +2,6 @@ package spares
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -94,17 +93,4 @@ func Parse(text []byte) (f File, err error) {
 		}
 	}
 	return f, nil
-}
-
-type givenKey struct{}
-
-// WithFiles returns the context of a request that came with the files of spare cards.
-func WithFiles(ctx context.Context, files []File) context.Context {
-	return context.WithValue(ctx, givenKey{}, files)
-}
-
-// Given returns the files that came with a request.
-func Given(ctx context.Context) []File {
-	files, _ := ctx.Value(givenKey{}).([]File)
-	return files
 }

@@ -193,7 +193,7 @@ func (r *round) openFile(ctx context.Context, step Step, slots []string) (restor
 		return restore.Opened{}, err
 	}
 	defer from.Close()
-	return r.m.Restores.Open(ctx, r.actor, from, size, r.f.code(step.from.Domain), slots...)
+	return r.m.Restores.Open(ctx, r.actor, from, size, r.f.code(step.from.Domain), nil, slots...)
 }
 
 // restore imports the keys that results lists, and stores the outcome for each key there. The error applies to the keys that are left without

@@ -74,7 +74,7 @@ func restoreAbsentKey(c *base.Call) error {
 	}
 	defer file.Close()
 
-	open, err := c.Member.Restores.Open(ctx, c.Actor, file, size, f.Code("code"), k.Slot)
+	open, err := c.Member.Restores.Open(ctx, c.Actor, file, size, f.Code("code"), nil, k.Slot)
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
 		return c.ShowAgain(f, "code", err, ShowKey)
 	}
