@@ -180,9 +180,6 @@ func (c *Client) send(ctx context.Context, method, target, mediaType string, bod
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&refusal); err != nil || refusal.Error.Code == "" {
 		return nil, c.unexpected(resp.StatusCode)
 	}
-	if refusal.Error.Message == "there is no page at this address" { // from a released daemon
-		refusal.Error.Message = NoOperation
-	}
 	return nil, &refusal.Error
 }
 

@@ -74,10 +74,7 @@ func Certificate(r *x509.CertificateRequest, poc *x509.Certificate, owner crypto
 	if err != nil {
 		return nil, err
 	}
-	return certificate(r, hosts, poc, owner, now)
-}
 
-func certificate(r *x509.CertificateRequest, hosts []string, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
 	t := identityTemplate(r.Subject.CommonName, r.Subject.SerialNumber, now)
 	constrainHosts(t, hosts)
 	t.Subject.Organization = poc.Subject.Organization

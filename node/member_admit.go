@@ -14,7 +14,7 @@ import (
 // sees no majority, it also admits a key for which the registered one has vouched, or whose certificate is later.
 
 // admits returns an error unless a certificate belongs to a member. It must be for the registered identity key, under any owner, or be a
-// later certificate for a key that may be new. That second case is for replaced machines and older versions, which have no lineage.
+// later certificate for a key that may be new. That second case is for replaced machines, which have no lineage.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
 	if err != nil || n.Admits(fsm.KeyHash(pic)) {

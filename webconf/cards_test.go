@@ -154,12 +154,7 @@ func TestCardsByPages(t *testing.T) {
 		asked := b.follow(begun)
 		asked.wants(t, http.StatusOK, "Register the card of "+holder)
 		b.post(begun.location(), "answer", "hello").wants(t, http.StatusUnprocessableEntity, "not the answer of a card")
-		to := begun.location()
-		if holder == "Bob" { // as released
-			to = "/backups/cards/answer"
-		}
-
-		b.follow(b.post(to, "holder", holder, "answer", answers(t, asked, k))).wants(t, http.StatusOK, "is registered", holder)
+		b.follow(b.post(begun.location(), "answer", answers(t, asked, k))).wants(t, http.StatusOK, "is registered", holder)
 		chosen = append(chosen, "card", fsm.CardCheck(k.PublicKey().Bytes()))
 		cards = append(cards, k)
 	}

@@ -64,8 +64,8 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	cards := smartCards(t, holders...)
 	choice := []string{"need", "2", "known", "yes"}
 	for i, holder := range holders {
-		asked := b.follow(b.post("/backups/cards/request", "holder", holder))
-		b.follow(b.post("/backups/cards/answer", "holder", holder, "answer", answers(t, asked, cards[i]))).wants(t, http.StatusOK, "is registered")
+		begun := b.post("/backups/cards/request", "holder", holder)
+		b.follow(b.post(begun.location(), "answer", answers(t, b.follow(begun), cards[i]))).wants(t, http.StatusOK, "is registered")
 		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 

@@ -123,8 +123,8 @@ func TestMarkingWithCardsSaysWhatIsLeft(t *testing.T) {
 	cards := smartCards(t, holders...)
 	choice := []string{"need", "2", "known", "yes"}
 	for i, holder := range holders {
-		asked := b.follow(b.post("/backups/cards/request", "holder", holder))
-		b.follow(b.post("/backups/cards/answer", "holder", holder, "answer", answers(t, asked, cards[i])))
+		begun := b.post("/backups/cards/request", "holder", holder)
+		b.follow(b.post(begun.location(), "answer", answers(t, b.follow(begun), cards[i])))
 		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")

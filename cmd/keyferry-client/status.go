@@ -218,7 +218,7 @@ func printFindings(w io.Writer, r slotReport) {
 		fmt.Fprintf(w, "%d. %s\n", i+1, printable(f.Message))
 	}
 
-	if r.SlotID != 0 && len(r.Problems)+len(r.Warnings) > 0 { // the advice of an older agent would replace the enrollment of slot 0
+	if r.SlotID != 0 && len(r.Problems)+len(r.Warnings) > 0 { // without the flag, a command would replace the enrollment of slot 0
 		fmt.Fprintf(w, "Each command for this slot needs --slot-id %d.\n", r.SlotID)
 	}
 

@@ -46,7 +46,7 @@ type Clone struct {
 	Address string `json:"address"` // from its configuration
 }
 
-// Uptime returns the uptime of the node's daemon at its last answer. It is unknown if the node is offline or runs an older version.
+// Uptime returns the uptime of the node's daemon at its last answer. It is unknown if the node is offline.
 func (s Seen) Uptime() (d time.Duration, known bool) {
 	if !s.Answers || s.Health.Uptime <= 0 {
 		return 0, false
@@ -86,7 +86,7 @@ type Health struct {
 	Overdue  []Overdue      `json:"overdue,omitempty"`
 	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: the number of keys beyond the cluster's limit
 
-	Findings *Findings `json:"findings,omitempty"` // nil if it has not checked yet, or runs an older version
+	Findings *Findings `json:"findings,omitempty"` // nil if it has not checked yet
 }
 
 // Findings are the problems that only a node itself can detect.

@@ -35,7 +35,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	}
 
 	listedAs := keyforms.Fingerprint
-	if act.Actor.Kind != fsm.ByNode { // users see an ML-DSA key under its names until all nodes are upgraded; orders never use those
+	if act.Actor.Kind != fsm.ByNode { // the cluster may still list an ML-DSA key under its names; orders never use those
 		former := keyforms.Formerly(objects)
 		listedAs = func(k hsm.Key) string {
 			fp := keyforms.Fingerprint(k)

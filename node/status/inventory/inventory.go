@@ -52,7 +52,7 @@ func listTokens(s *situation.Situation, devices hsms.Overview) (list []*Token) {
 	for _, h := range devices.HSMs {
 		for _, t := range h.Tokens {
 			d := Token{Label: t.Label, Manufacturer: t.Manufacturer, Model: t.Model, Firmware: t.Firmware}
-			if t.Model == "" && t.Label != "" { // an older node describes only the module
+			if t.Model == "" && t.Label != "" { // a stored report of an earlier version describes only the module
 				d = Token{Label: t.Label, Manufacturer: h.Manufacturer, Model: h.Model, Firmware: h.Firmware}
 			}
 			described[place{t.Slot, h.Node}] = d

@@ -14,7 +14,7 @@ import (
 )
 
 // The certificates of keys come from the nodes' last reports, so every node knows them, whether or not a slot is open. Only where
-// no report describes them, as during an upgrade, does a node use what it has read from its own token.
+// no report describes them, as before the first one, does a node use what it has read from its own token.
 
 // KeyCertificates describes the current certificates of a key.
 type KeyCertificates struct {

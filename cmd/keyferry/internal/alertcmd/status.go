@@ -120,9 +120,7 @@ func statusTable(s api.Status, overview *figures.Lines, row func(...any)) {
 		row("Rehearsal", `this is not the real cluster. "keyferry cluster rehearsal" shows the result, and how to erase it`)
 	}
 	row("Node", s.Node+" ("+s.Version+")")
-	if s.Uptime > 0 { // a daemon of an older version does not report it
-		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
-	}
+	row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
 	if s.Sealing.Sealed != "" {
 		row("Sealed", s.Sealing.Sealed)
 		row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")

@@ -25,7 +25,7 @@ func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choi
 	keep := r.selection(choices, wayback.Keep)
 	copyBack := r.selection(choices, wayback.Copy)
 	if r.dryRun && len(copyBack.Keys) > 0 {
-		consequences, _ := base.Foresee(ctx, r.App, api.RestoreRemovedKeys, copyBack) // an older node has no dry run
+		consequences, _ := base.Foresee(ctx, r.App, api.RestoreRemovedKeys, copyBack) // the preview is shown even if the call would be refused
 		return r.preview(choices, consequences)
 	}
 	if r.dryRun {

@@ -24,7 +24,7 @@ func remedyRows(d api.GetKeyResponse, row func(...any)) {
 		}
 	}
 
-	if r := d.Remedies; r != nil { // a node of an earlier release does not send them
+	if r := d.Remedies; r != nil { // a node of 1.2.0 does not send them
 		way("1. Adopt a clone, which is in no backup either:", cloneSteps(d, slot)...)
 		if r.ImportOn != "" {
 			way("2. Import the original key file:", fmt.Sprintf("keyferry keys import %s FILE", slot))

@@ -210,6 +210,9 @@ func inspectToken(ctx context.Context, a *base.App, n slots.NewSlot) error {
 
 	// This call prepares the review, so it does not use the client that reviews.
 	_, err := api.InspectToken.Call(ctx, a.Node, slots.ExistingToken{Label: n.Label, Module: n.Module, Serial: n.Serial, Code: n.Code, OrNew: n.OrNew})
+	if err != nil && err.Error() == api.NoOperation { // the node still runs 1.2.0
+		return nil
+	}
 	return err
 }
 

@@ -36,6 +36,11 @@ func TestRestartObjections(t *testing.T) {
 		{"a problem", problem("bad"), "disk is full"},
 		{"a downgrade", func(f *restartInputs) { f.status.Version = "v1.10.0" }, "is older"},
 		{"a daemon that was built by hand", func(f *restartInputs) { f.status.Version = "b7f3075" }, "not known whether"},
+		{"an early version on the only node", func(f *restartInputs) { f.status.Version = "v1.1.0" }, ""},
+		{"an early version in a cluster", func(f *restartInputs) {
+			f.status.Version = "v1.1.0"
+			f.status.Nodes = make([]api.NodeStatus, 3)
+		}, "stop all nodes"},
 		{"sealed", func(f *restartInputs) { f.status.Member, f.status.Sealing.Sealed = false, "no passphrase" }, "is sealed"},
 		{"a passphrase", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByPassphrase }, "stays sealed"},
 		{"a passphrase, not a member", func(f *restartInputs) { f.status.Member, f.status.Sealing.Protector = false, fsm.ByPassphrase }, "stays sealed"},
