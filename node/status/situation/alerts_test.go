@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/hsms/modules"
 )
 
 // Whatever problems come together, each is in exactly one alert, and none is shown as less urgent than it is.
@@ -82,17 +82,13 @@ func TestManyFindings(t *testing.T) {
 	now := time.Now()
 	state := &fsm.State{Nodes: map[string]fsm.Node{"a": {}, "b": {}}}
 	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true}}
-	for i := range maxFindings + 3 { // as during an upgrade, since the nodes have no protocol
-		there.Tasks = append(there.Tasks, issuing.Task{Slot: "ca", Label: "key", Fingerprint: fmt.Sprint(i), Ends: now.Add(-time.Hour)})
+	there.Modules = map[string]modules.Health{}
+	for i := range maxFindings + 3 {
+		there.Modules[fmt.Sprint("module", i)] = modules.Health{Since: now.Add(-time.Hour)}
 	}
-	here := &Situation{
-		Now:   now,
-		Node:  "a",
-		State: state,
-		Tasks: there.Tasks[:1],
-		Seen:  map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}},
-	}
-	list := here.withPeers(here.CertificateProblems())
+
+	here := &Situation{Now: now, Node: "a", State: state, Seen: map[string]acts.Seen{"b": {Answers: true, Health: acts.Health{Findings: there.findings()}}}}
+	list := here.withPeers(there.tokenProblems()[:1]) // a problem that both have found is listed once
 	if last := list[len(list)-1]; len(list) != maxFindings+1 || last.Text != "b has 3 more problems." || last.Severity != Bad {
 		t.Errorf("%d problems, and the last is %+v", len(list), last)
 	}

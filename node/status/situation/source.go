@@ -247,7 +247,7 @@ func (v *Situation) omitsFindings(name string) bool {
 	return name != v.Node && v.Seen[name].Answers && v.Seen[name].Health.Findings == nil
 }
 
-// withPeers adds the problems that other nodes report. One that several nodes find, such as an expiring certificate, is listed once.
+// withPeers adds the problems that other nodes report. One that several nodes find is listed once.
 func (v *Situation) withPeers(list []Problem) []Problem {
 	if v.excluded() {
 		return list
