@@ -77,7 +77,7 @@ func TestClientSetsAttributes(t *testing.T) {
 
 		granted(p, p11client.OpSetAttributes, revoking(pair[0], p11client.UseSign))
 		signing := p11client.Sign{Key: pair[0].Ref, Scheme: p11client.ECDSA, Data: make([]byte, 32)}
-		nodetest.CatchUp(t, p.m, members[1]) // a node that still sees its order refuses for another reason
+		nodetest.CatchUp(t, p.m, members[1])
 		for _, m := range members[:2] {
 			denied(p.on(m), p11client.KeyUnusable, "CKA_SIGN", p11client.OpSign, signing)
 		}
@@ -189,7 +189,7 @@ func TestClientSetsAttributes(t *testing.T) {
 		p.m.objects.CopyLimit /= 5
 		denied(p, p11client.Incomplete, "node2", p11client.OpSetAttributes, revoking(key, p11client.UseSign))
 		nodetest.Eventually(t, "node2 says that it fails", func() bool { return other.FailingOrders()[objectSlot] != "" })
-		denied(p.on(other), p11client.Unavailable, "has yet to take a usage", p11client.OpSign,
+		denied(p.on(other), p11client.KeyUnusable, "CKA_SIGN", p11client.OpSign,
 			p11client.Sign{Key: key.Ref, Scheme: p11client.ECDSA, Data: make([]byte, 32)})
 
 		// The node serves the other usages, and lists the key as the other nodes do.
@@ -199,7 +199,7 @@ func TestClientSetsAttributes(t *testing.T) {
 		if _, err := request(p.on(other), p11client.OpSign, p11client.Sign{Key: both.Ref, Scheme: p11client.RSAPKCS1, Data: make([]byte, 32)}); err != nil {
 			t.Errorf("node2 does not sign: %v", err)
 		}
-		denied(p.on(other), p11client.Unavailable, "has yet to take a usage", p11client.OpDecrypt,
+		denied(p.on(other), p11client.KeyUnusable, "CKA_DECRYPT", p11client.OpDecrypt,
 			p11client.Decrypt{Key: both.Ref, Scheme: p11client.RSAPKCS1, Data: make([]byte, 256)})
 
 		nodetest.Eventually(t, "node2 has a complete listing", func() bool { return p.on(other).list().Complete })

@@ -328,6 +328,7 @@ func Next(s *State, index uint64, e *LogEntry) (*State, error) {
 	next.trackKeys(s, e.Command, m)
 	next.trackGivenUp(s, m)
 	next.trackSeals(s, e.Command, m)
+	next.trackAttributes(s, e.Command, m)
 	next.trackAgents(s)
 	next.endExpiredExports(m)
 	return &next, nil

@@ -32,7 +32,7 @@ type Inventory struct {
 
 	Freezing map[string]uint64 `json:"freezing,omitempty" since:"5"` // by fingerprint: indexes of orders to make a key pair unmodifiable
 
-	Attributes map[string]AttributeOrder `json:"attribute_orders,omitempty" since:"8"` // by fingerprint: attributes that the node has yet to change
+	Attributes map[string]PendingChange `json:"attribute_orders,omitempty" since:"8"` // by fingerprint: keys that the node has yet to change
 
 	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
 

@@ -3,10 +3,13 @@ package fsm
 import (
 	"maps"
 	"slices"
+
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // A PKCS#11 client can change the subject and the dates of a key, and take usages from it. Synchronization passes on no attributes of a key
-// that a node has already, so this file orders the nodes to repeat the change on their tokens.
+// that a node has already, so this file orders the nodes to repeat the change on their tokens. It also remembers the change, because the key
+// can come back as it was: with an old copy of a token, with a token that was away, or from an older package or backup.
 
 const (
 	// ProtocolAttributes is the first protocol in which clients can change other attributes of a key than its names.
@@ -14,6 +17,12 @@ const (
 
 	// MaxAttribute bounds the value of an attribute in an order, in bytes.
 	MaxAttribute = 4 << 10
+
+	// keptAttributeRecords is the size of State.AttributeRecords above which a new record drops those of the keys that its slot no longer knows.
+	keptAttributeRecords = 10_000
+
+	// attributeOrderBytes is more than a PendingChange takes in an inventory.
+	attributeOrderBytes = 160
 
 	// keyDescribe changes the subject or the dates of a key. keyRestrict takes usages from it.
 	keyDescribe = "key.describe"
@@ -23,12 +32,11 @@ const (
 // describingAttributes are the attributes that an order can give a value.
 var describingAttributes = []string{"CKA_SUBJECT", "CKA_START_DATE", "CKA_END_DATE"}
 
-// An AttributeOrder tells a node to change attributes of a key.
+// An AttributeOrder says which attributes of a key to change.
 type AttributeOrder struct {
 	Key    map[string][]byte `json:"key,omitempty"`    // new values for the private or secret key, by the names of the attributes
 	Public map[string][]byte `json:"public,omitempty"` // likewise for its public key object
 	Revoke uint16            `json:"revoke,omitempty"` // the usages that the key loses, as bits of hsm.Usage
-	Index  uint64            `json:"index,omitempty"`  // set by apply
 }
 
 // then returns the one order that has the effect of o and of a later order.
@@ -43,18 +51,25 @@ func (o AttributeOrder) then(later AttributeOrder) AttributeOrder {
 	return o
 }
 
-// size returns an upper limit for the bytes that the order takes.
-func (o AttributeOrder) size() int {
-	size := orderOverhead
-	for _, values := range []map[string][]byte{o.Key, o.Public} {
-		for _, value := range values {
-			size += len(value)
-		}
-	}
-	return size
+// An AttributeRecord is the sum of what clients have changed about a key in a slot. It lasts until the key is destroyed on all nodes.
+type AttributeRecord struct {
+	Slot    string         `json:"slot"`
+	Key     string         `json:"key"` // fingerprint
+	Order   AttributeOrder `json:"order"`
+	Sources []string       `json:"sources"` // the nodes that have ordered a part of it, sorted
 }
 
-// OrderAttributes has nodes change attributes of a key. It adds to an order that still waits for the same key.
+// A PendingChange tells a node to make the changes in the AttributeRecord of a key.
+type PendingChange struct {
+	Index uint64 `json:"index"` // of the command that has caused it
+}
+
+// ChangedAttributes returns what clients have changed about a key in a slot.
+func (s *State) ChangedAttributes(slot, fingerprint string) AttributeOrder {
+	return s.AttributeRecords[destructionName(slot, fingerprint)].Order
+}
+
+// OrderAttributes has nodes change attributes of a key. It adds to the AttributeRecord of that key.
 type OrderAttributes struct {
 	Act   string         `json:"act"` // its ID
 	Slot  string         `json:"slot"`
@@ -99,22 +114,110 @@ func (c *OrderAttributes) apply(s *State, m Meta) error {
 			return err
 		}
 
-		order := inv.Attributes[c.Key].then(c.Order)
-		order.Index = s.Index
-		inv.Attributes = with(inv.Attributes, c.Key, order)
+		if !inv.List().Has(c.Key) { // it gets its order with the key
+			continue
+		}
+
+		inv.Attributes = with(inv.Attributes, c.Key, PendingChange{Index: s.Index})
 		if inv.orderBytes() > maxOrderBytes {
 			return refuse("orders-full", node, c.Slot)
 		}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 	}
 
+	s.rememberChange(c, m.Node)
 	return nil
+}
+
+// rememberChange adds an order of the node source to the AttributeRecord of its key.
+func (s *State) rememberChange(c *OrderAttributes, source string) {
+	name := destructionName(c.Slot, c.Key)
+	earlier := s.AttributeRecords[name]
+	sources := slices.Concat(earlier.Sources, []string{source})
+	slices.Sort(sources)
+
+	change := AttributeRecord{Slot: c.Slot, Key: c.Key, Order: earlier.Order.then(c.Order), Sources: slices.Compact(sources)}
+	s.AttributeRecords = with(s.AttributeRecords, name, change)
+	if len(s.AttributeRecords) > keptAttributeRecords {
+		maps.DeleteFunc(s.AttributeRecords, func(_ string, r AttributeRecord) bool { return r.Slot == c.Slot && !s.remembersKey(r.Slot, r.Key) })
+	}
+}
+
+// trackAttributes repeats the changes that a command may have shown to be undone, and forgets those of destroyed keys.
+func (s *State) trackAttributes(before *State, cmd Command, m Meta) {
+	if len(s.AttributeRecords) == 0 {
+		return
+	}
+
+	if report, reports := cmd.(*ReportKeys); reports {
+		s.repeatChanges(report, before.Keys[report.Slot][m.Node], m.Node)
+	}
+	if !cow.Same(s.Destroyed, before.Destroyed) {
+		s.forgetChangesOfDestroyed()
+	}
+}
+
+// repeatChanges orders a node to change those keys of its report again that are new on its token, or have other attributes than in its
+// earlier inventory. The report has only digests of some attributes, so the node finds out itself whether anything is left to do.
+func (s *State) repeatChanges(report *ReportKeys, earlier Inventory, node string) {
+	inv := s.Keys[report.Slot][node]
+	orders := map[string]PendingChange{}
+	for _, now := range report.Put {
+		change, changed := s.AttributeRecords[destructionName(report.Slot, now.Fingerprint)]
+		if !changed || !s.followsChange(node, change) {
+			continue
+		}
+
+		// A node with an order reports its own work. It may have done that without the key, so a new key always needs a new order.
+		was, listed := earlier.List().Lookup(now.Fingerprint)
+		_, pending := inv.Attributes[now.Fingerprint]
+		if !listed || (!pending && change.Order.mayBeUndone(was, now)) {
+			orders[now.Fingerprint] = PendingChange{Index: s.Index}
+		}
+	}
+	if len(orders) == 0 {
+		return
+	}
+
+	all := map[string]PendingChange{}
+	maps.Copy(all, inv.Attributes)
+	maps.Copy(all, orders)
+	inv.Attributes = all
+	s.Keys = with(s.Keys, report.Slot, with(s.Keys[report.Slot], node, inv))
+}
+
+// mayBeUndone reports whether two reports of a key differ in what the order sets, or in the number of its objects.
+func (o AttributeOrder) mayBeUndone(was, now Held) bool {
+	return now.Traits != was.Traits || now.Extra > was.Extra || (len(o.Public) > 0 && now.Stored != was.Stored)
+}
+
+// followsChange reports whether a node changes its token for an AttributeRecord. It does not if it is left out of the synchronization, or
+// distrusts a member that has ordered the change. A token that waits for admission follows, because its keys are not reported again then.
+func (s *State) followsChange(node string, change AttributeRecord) bool {
+	for _, source := range change.Sources {
+		_, member := s.Nodes[source]
+		if member && source != node && !s.Trusts(node, source) {
+			return false
+		}
+	}
+	return s.Slots[change.Slot].Sync.Takes(node)
+}
+
+// forgetChangesOfDestroyed ends the changes of keys that all nodes have destroyed. So a person can get a usage back with a backup.
+func (s *State) forgetChangesOfDestroyed() {
+	ended := map[string]bool{}
+	for name, change := range s.AttributeRecords {
+		if d, ordered := s.Destruction(change.Slot, change.Key); ordered && d.Open() == 0 {
+			ended[name] = true
+		}
+	}
+	s.AttributeRecords = orNil(withoutAll(s.AttributeRecords, ended))
 }
 
 // withoutAttributeOrders returns the inventory without the orders to change attributes that have these indexes.
 func (i Inventory) withoutAttributeOrders(done []uint64) Inventory {
 	i.Attributes = maps.Clone(i.Attributes)
-	maps.DeleteFunc(i.Attributes, func(_ string, o AttributeOrder) bool { return slices.Contains(done, o.Index) })
+	maps.DeleteFunc(i.Attributes, func(_ string, o PendingChange) bool { return slices.Contains(done, o.Index) })
 	i.Attributes = orNil(i.Attributes)
 	return i
 }

@@ -222,10 +222,7 @@ func (i Inventory) orderBytes() (size int) {
 	for _, o := range i.Orders {
 		size += orderOverhead + len(o.DER)
 	}
-	for _, o := range i.Attributes {
-		size += o.size()
-	}
-	return size + freezeBytes*len(i.Freezing)
+	return size + attributeOrderBytes*len(i.Attributes) + freezeBytes*len(i.Freezing)
 }
 
 // AbandonKey orders every node to destroy a key whose creation has failed, so that a copy on its way does not survive. It needs no

@@ -24,7 +24,9 @@ func ordersAll(s *State) {
 	inv.Orders = map[string]CertificateOrder{order.SHA256: order.Order}
 	inv.Freezing = map[string]uint64{"key-1": 8}
 	subject := map[string][]byte{"CKA_SUBJECT": {0x30, 0}}
-	inv.Attributes = map[string]AttributeOrder{"key-1": {Key: subject, Public: subject, Revoke: 1, Index: 9}}
+	inv.Attributes = map[string]PendingChange{"key-1": {Index: 9}}
+	change := AttributeRecord{Slot: "payments", Key: "key-1", Order: AttributeOrder{Key: subject, Public: subject, Revoke: 1}, Sources: []string{"node1"}}
+	s.AttributeRecords = map[string]AttributeRecord{"key-1 payments": change}
 	h := inv.Keys["key-1"]
 	h.FromClients = h.Certs
 	s.Certificates[0].Label = []byte("ca")
@@ -193,8 +195,9 @@ func TestAttributeOrders(t *testing.T) {
 	s = play(t, s, ordering("describe", AttributeOrder{Key: map[string][]byte{"CKA_END_DATE": []byte("20400101")}}),
 		step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{first}}})
 	left := s.Keys["payments"]["node2"].Attributes["key-1"]
-	if left.Revoke != 1 || string(left.Key["CKA_END_DATE"]) != "20400101" {
-		t.Fatalf("after a report of the first order, node2 has %+v", left)
+	change := s.ChangedAttributes("payments", "key-1")
+	if left.Index <= first || change.Revoke != 1 || string(change.Key["CKA_END_DATE"]) != "20400101" {
+		t.Fatalf("after a report of the first order, node2 has %+v for %+v", left, change)
 	}
 
 	s = play(t, s, step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{left.Index}}})

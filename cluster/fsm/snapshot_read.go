@@ -140,6 +140,8 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Vanished, raw.Key, raw.Value)
 	case "unmet":
 		return set(&s.Unmet, raw.Key, raw.Value)
+	case "attribute-record":
+		return set(&s.AttributeRecords, raw.Key, raw.Value)
 	case "seal":
 		return set(&s.Seals, raw.Key, raw.Value)
 	case "uncertified":

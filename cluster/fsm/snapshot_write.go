@@ -252,4 +252,5 @@ func (s *State) encodeLost(w *recordWriter) {
 	putAll(w, "uncertified", s.Uncertified)
 	putAll(w, "unmet", s.Unmet)
 	putAll(w, "seal", s.Seals)
+	putAll(w, "attribute-record", s.AttributeRecords)
 }

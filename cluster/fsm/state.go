@@ -44,6 +44,8 @@ type State struct {
 
 	Unmet map[string]Unmet `json:"unmet,omitempty" since:"6"` // likewise: keys that lack attributes which their clients have asked for
 
+	AttributeRecords map[string]AttributeRecord `json:"attribute_records,omitempty" since:"8"` // likewise: keys whose attributes clients have changed
+
 	Seals map[string]SealOrder `json:"seals,omitempty" since:"7"` // likewise: keys that are to be, or have been, made non-extractable
 
 	Exports  map[string]Export   `json:"exports,omitempty" since:"7"`  // by recipient and slot: the exports that are open

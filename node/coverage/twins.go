@@ -65,6 +65,11 @@ func Undestroyable(h fsm.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.No
 // UsagesOf returns the usages of a copy of a key.
 func UsagesOf(h fsm.Held) hsm.Usage { return hsm.Usage(traitBits(h, "u")) }
 
+// RevokedUsages returns the usages that clients have taken from a key in a slot. No node may serve them, whatever its token allows.
+func RevokedUsages(s *fsm.State, slot, fingerprint string) hsm.Usage {
+	return hsm.Usage(s.ChangedAttributes(slot, fingerprint).Revoke)
+}
+
 // ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
 func ProtectsKeys(s *fsm.State, slot, fingerprint string) bool {
 	return usages(s, slot, fingerprint, fsm.SecretKey, "")&hsm.ProtectsKeys != 0

@@ -16,17 +16,20 @@ import (
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
-// dueAttributes returns the orders that this node can carry out now, by key. An order waits for a key that only other nodes have, because
-// it may arrive in a package that is older than the change. For a key that no node has any more, the order is due, so that it ends.
-func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]fsm.AttributeOrder {
-	mine := s.Keys[slot][o.h.Name()]
+// An attributeOrder has all that clients have changed about a key, and the index of the order to make those changes on this node.
+type attributeOrder struct {
+	fsm.AttributeOrder
+	index uint64
+}
+
+// dueAttributes returns the orders that this node can carry out now, by key.
+func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]attributeOrder {
 	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
 
-	due := map[string]fsm.AttributeOrder{}
-	for fingerprint, order := range mine.Attributes {
-		_, exists := v.reportedKey(fingerprint)
-		if (mine.List().Has(fingerprint) || !exists) && !v.staysRefused(fingerprint) {
-			due[fingerprint] = order
+	due := map[string]attributeOrder{}
+	for fingerprint, pending := range s.Keys[slot][o.h.Name()].Attributes {
+		if !v.staysRefused(fingerprint) {
+			due[fingerprint] = attributeOrder{s.ChangedAttributes(slot, fingerprint), pending.Index}
 		}
 		if len(due) == hsm.MaxBatch {
 			break
@@ -36,7 +39,7 @@ func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]fsm.Attrib
 }
 
 // applyAttributes changes the token, and reports the orders that are done.
-func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.Token, orders map[string]fsm.AttributeOrder) error {
+func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.Token, orders map[string]attributeOrder) error {
 	if len(orders) == 0 {
 		return nil
 	}
@@ -57,7 +60,7 @@ func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.T
 		for _, fingerprint := range fingerprints {
 			err := o.obeyAttributes(ctx, slot, token, objects, fingerprint, orders[fingerprint])
 			if err == nil {
-				done = append(done, orders[fingerprint].Index)
+				done = append(done, orders[fingerprint].index)
 			}
 			failed = errors.Join(failed, err)
 		}
@@ -68,11 +71,11 @@ func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.T
 }
 
 // obeyAttributes carries out one order for each object of its key: a token can have a key twice.
-func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.Token, objects hsm.Objects, fingerprint string, order fsm.AttributeOrder) error {
+func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.Token, objects hsm.Objects, fingerprint string, order attributeOrder) error {
 	var changes []hsm.AttributeChange
 	for _, k := range objects.Keys {
 		if keyforms.Fingerprint(k) == fingerprint {
-			changes = append(changes, attributeChangeOf(k, order))
+			changes = append(changes, attributeChangeOf(k, order.AttributeOrder))
 		}
 	}
 	if len(changes) == 0 {
@@ -92,7 +95,7 @@ func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.To
 		return err
 	}
 
-	o.rememberRefusal(order.Index, refusedOrder{slot: slot, key: fingerprint, cause: acts.Line(refusal.Error())})
+	o.rememberRefusal(order.index, refusedOrder{slot: slot, key: fingerprint, cause: acts.Line(refusal.Error())})
 	return refusal
 }
 

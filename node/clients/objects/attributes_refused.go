@@ -1,4 +1,4 @@
-// An HSM may refuse for good to take a usage from a key. The order then stays, because it keeps the node from serving that usage. This
+// An HSM may refuse for good to take a usage from a key. The order then stays, because the token still has to follow. This
 // file remembers such orders, so that the node does not fill the audit log with further attempts. It tries again for a new order, and after
 // a restart.
 
@@ -62,17 +62,19 @@ func (o *Objects) rememberRefusal(index uint64, r refusedOrder) {
 // it with the HSM's own tools, or destroyed the key.
 func (v *clientView) staysRefused(fingerprint string) bool {
 	mine := v.inventories()[v.node]
-	order := mine.Attributes[fingerprint]
-	_, refused := v.refused[order.Index]
-	return refused && coverage.UsagesOf(mine.List().Get(fingerprint))&hsm.Usage(order.Revoke) != 0
+	_, refused := v.refused[mine.Attributes[fingerprint].Index]
+	return refused && coverage.UsagesOf(mine.List().Get(fingerprint))&coverage.RevokedUsages(v.state, v.client.Slot, fingerprint) != 0
 }
 
 // descriptionPending reports whether a node has yet to change the subject or the dates of a key. An order that only takes usages does not make
 // a listing outdated, because the listing leaves them out.
 func (v *clientView) descriptionPending(node, fingerprint string) bool {
-	order := v.inventories()[node].Attributes[fingerprint]
-	if _, refused := v.refused[order.Index]; refused && node == v.node {
+	pending, waits := v.inventories()[node].Attributes[fingerprint]
+	_, refused := v.refused[pending.Index]
+	if !waits || (refused && node == v.node) {
 		return false
 	}
+
+	order := v.state.ChangedAttributes(v.client.Slot, fingerprint)
 	return len(order.Key)+len(order.Public) > 0
 }

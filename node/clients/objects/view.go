@@ -45,7 +45,7 @@ func (v *clientView) unchangedIn(s *fsm.State, c fsm.SigningClient) bool {
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
 		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted) &&
-		cow.Same(s.Apps, was.Apps)
+		cow.Same(s.Apps, was.Apps) && cow.Same(s.AttributeRecords, was.AttributeRecords)
 }
 
 // inventories returns the reports of all nodes on the slot.
@@ -101,7 +101,7 @@ func (v *clientView) list() (list []p11client.Object) {
 	for _, k := range v.keys {
 		if v.seesKey(k) && !v.shadowedKeys()[k.fingerprint] {
 			shown := v.withSize(k)
-			shown.Usage &^= hsm.Usage(v.inventories()[v.node].Attributes[k.fingerprint].Revoke) // the node no longer serves these
+			shown.Usage &^= coverage.RevokedUsages(v.state, v.client.Slot, k.fingerprint) // the token may still have them
 			objects := objectsOf(shown, k.fingerprint)
 			objects[0].Details.Insensitive = v.insensitiveAnywhere(k.fingerprint)
 			list = append(list, withUnmet(v.state, v.client.Slot, objects)...)

@@ -1,15 +1,18 @@
 package signing
 
 import (
+	"cmp"
 	"context"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -147,13 +150,14 @@ func (s *Signing) use(ctx context.Context, c fsm.SigningClient, t target, usage 
 		return s.failure(c, t, f(token, []*key{newKey(t.temporary)}))
 	}
 
-	mine := s.h.State().Keys[c.Slot][s.h.Name()]
-	held, has := mine.List().Lookup(t.Fingerprint)
+	state := s.h.State()
+	held, has := state.Keys[c.Slot][s.h.Name()].List().Lookup(t.Fingerprint)
 	if !has {
 		return tryElsewhereError{errMissing}
 	}
-	if hsm.Usage(mine.Attributes[t.Fingerprint].Revoke)&usage != 0 { // the token would still allow what a client has forbidden
-		return tryElsewhereError{fmt.Errorf("%s has yet to take a usage from the key, as a client has ordered", s.h.Name())}
+	if revoked := coverage.RevokedUsages(state, c.Slot, t.Fingerprint) & usage; revoked != 0 { // the token may still allow it, or allow it again
+		return unusable("the key %q may not %s, because a client has set its attribute CKA_%s to false: use another key",
+			cmp.Or(held.Label, held.Fingerprint), revoked, strings.ToUpper(revoked.String()))
 	}
 
 	shelf := s.cacheFor(c.Slot)

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/entries"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -77,6 +78,8 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (tokenKey,
 		h.objects = keyforms.WithKept(o, i.h.State(), slot)
 		h.key = h.objects.Keys[at]
 	}
+
+	h.key.Usage &^= coverage.RevokedUsages(i.h.State(), slot, fingerprint) // the token may still have them
 
 	switch own := h.ownCertificate(); {
 	case own == nil:
