@@ -104,6 +104,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+signing.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Signing.Serve(w, r) })
 	mux.HandleFunc("POST "+signing.UsagePath, func(w http.ResponseWriter, r *http.Request) { p.m.Signing.ServeUsage(w, r) })
 	mux.HandleFunc("POST "+custody.ActivatePath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeActivate(w, r) })
+	mux.HandleFunc("POST "+custody.ComparePath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeCompare(w, r) })
 	mux.HandleFunc("POST "+domains.Path, p.serveDomain)
 	mux.HandleFunc("POST "+escrow.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Escrow.Serve(w, r) })
 	mux.HandleFunc("GET "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeNeeds(w, r) })

@@ -25,6 +25,9 @@ func slotsDeps(m *Member) slots.Around {
 			w.Relay = m.Backups.Relay(w)
 			return w
 		},
+		CompareCode: func(ctx context.Context, node, slot string, code []byte) (bool, error) {
+			return m.Custody.CompareCode(ctx, node, slot, code)
+		},
 		NoDomain:    func(ctx context.Context, mod *hsm.Module) string { return m.Modules.DomainObstacle(ctx, mod) },
 		Seen:        func(node string) acts.Seen { return m.Peers.Seen(node) },
 		Changed:     func() { m.Keys.Nudge(); m.Sync.Nudge(); m.Apps.Nudge() },

@@ -5,9 +5,11 @@ package slots
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -16,12 +18,7 @@ import (
 // lacksTakenToken reports whether another node has taken over the token that n names, and this node's HSM does not show it. The module must
 // have the same name there, so that a software token never stands in for an HSM.
 func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, actor fsm.Actor, n NewSlot) (bool, error) {
-	slot := s.h.State().Slots[n.Label]
-	taken := false
-	for _, node := range withToken(slot, n.Serial) {
-		taken = taken || slot.Seats[node].Module == mod.Name()
-	}
-	if !taken {
+	if len(takenOverOn(s.h.State().Slots[n.Label], mod.Name(), n.Serial)) == 0 {
 		return false, nil
 	}
 
@@ -30,6 +27,59 @@ func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, actor fsm.
 		return true, nil
 	}
 	return false, err
+}
+
+// takenOverOn lists the nodes that have a token of a module in a slot.
+func takenOverOn(slot fsm.Slot, module, serial string) []string {
+	return slices.DeleteFunc(withToken(slot, serial), func(node string) bool { return slot.Seats[node].Module != module })
+}
+
+// checkTakenCode refuses to extend a takeover unless a node with that token confirms the code. No token of this node can check it, and a
+// short or mistyped one would protect the keys that the new token gets. It must be called within the act that creates the token.
+func (s *Slots) checkTakenCode(ctx context.Context, module string, n NewSlot) error {
+	if n.extends == "" || n.Mode == fsm.Generated {
+		return nil
+	}
+
+	cause := errors.New("the token has left the slot")
+	for _, node := range takenOverOn(s.h.State().Slots[n.Label], module, n.extends) {
+		same, err := s.around.CompareCode(ctx, node, n.Label, n.Code)
+		switch {
+		case err != nil:
+			cause = err
+		case same:
+			return nil
+		default:
+			return acts.Refusing(errs.Explain(acts.Because(acts.WrongCode, hsm.WrongCode),
+				"the authentication code is not that of token %s on %s, so %s has created no token", n.extends, node, s.h.Name()))
+		}
+	}
+
+	return acts.Refuse("%s has created no token, because no node could confirm the authentication code of token %s: %v. "+
+		"You can also create the slot without a serial number, with a code of the usual length", s.h.Name(), n.extends, cause)
+}
+
+// IsOpenWith reports whether the token of a slot has accepted a code when it was activated. It does not ask the token, and so is no
+// attempt that the token counts: the caller must limit guesses.
+func (s *table) IsOpenWith(label string, code []byte) (bool, error) {
+	rec, err := s.record(label)
+	if err != nil {
+		return false, err
+	}
+	if rec.Mode != fsm.Manual {
+		return false, acts.Refuse("slot %q is in %s mode on %s, so nobody has its code", label, rec.Mode, s.h.Name())
+	}
+
+	mod, err := s.around.Module(rec.Module)
+	if err != nil {
+		return false, err
+	}
+
+	open, same := mod.Token(rec.Serial).Holds(code)
+	if !open {
+		return false, acts.Refuse("slot %q is not active on %s: activate it there, and try again", label, s.h.Name())
+	}
+	return same, nil
 }
 
 // showExtension tells the review of a takeover what the other selected nodes get. The cluster cannot, because it knows no key of the token yet.
@@ -61,12 +111,13 @@ func CheckNewCode(mode string, code []byte) error {
 	return NewSlot{Mode: mode, Code: code}.checkNewCode(0, 0)
 }
 
-// checkNewCode validates the code for a new token with some limits. Only the code of a takeover may be short, because nobody chooses it.
+// checkNewCode validates the code for a new token with some limits. Only the code of a takeover may be short, because nobody chooses it:
+// see checkTakenCode.
 func (n NewSlot) checkNewCode(minCode, maxCode int) error {
 	switch {
 	case n.Mode == fsm.Generated:
 		return nil
-	case n.extends:
+	case n.extends != "":
 		return tokens.CheckGivenCode(n.Code, minCode, maxCode)
 	case n.Mode == Kept:
 		return checkStoredCode(n.Code, minCode, maxCode)

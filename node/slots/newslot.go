@@ -52,8 +52,8 @@ type NewSlot struct {
 	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node activates the slot automatically, although users have its code on others
 	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
 
-	reclaimed bool // see Reclaim
-	extends   bool // a new token gets the code of one that another node has taken over; see OrNew
+	reclaimed bool   // see Reclaim
+	extends   string // the serial number of another node's token, whose code the new token gets; see OrNew
 }
 
 // Stages of the creation of a slot that can begin in several places.
@@ -150,12 +150,14 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	}
 
 	if n.OrNew {
-		if n.extends, err = s.lacksTakenToken(ctx, mod, actor, n); err != nil {
+		lacks, err := s.lacksTakenToken(ctx, mod, actor, n)
+		if err != nil {
 			return err
 		}
-	}
-	if n.extends {
-		n.Serial = ""
+		if lacks {
+			n.extends = n.Serial
+			n.Serial = ""
+		}
 	}
 
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
@@ -205,6 +207,9 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 	}
 
 	err = s.h.Acts.DoAs(ctx, actor, create, func() error {
+		if err := s.checkTakenCode(ctx, mod.Name(), n); err != nil {
+			return err
+		}
 		return s.initialize(s.asJob(ctx, mod, "Creating the token"), mod, rec, n.Code, create.Domain)
 	})
 	if _, outside := errors.AsType[outsideDomain](err); outside {

@@ -594,6 +594,8 @@ type Around struct {
 
 	NoDomain func(context.Context, *hsm.Module) string // why a module's self-test rules out a key domain, or ""; may be nil
 
+	CompareCode func(ctx context.Context, node, slot string, code []byte) (same bool, err error) // with that of another node's token
+
 	CheckModule func(context.Context, *hsm.Module) error // refuses a module for a new slot; may be nil
 }
 

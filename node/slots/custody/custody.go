@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -18,9 +19,10 @@ import (
 type Custody struct {
 	Cards *Cards
 
-	h         *acts.Host
-	deps      Around
-	handovers *handovers
+	h           *acts.Host
+	deps        Around
+	handovers   *handovers
+	comparisons comparisons
 	keyring
 	shareCollector
 	requests
@@ -43,6 +45,7 @@ type Around struct {
 type Slots interface {
 	One(slot string) (slots.View, error)
 	ActivateSince(ctx context.Context, actor fsm.Actor, slot string, code []byte, entered time.Time) error
+	IsOpenWith(slot string, code []byte) (bool, error)
 
 	AwaitShares() []acts.ShareNeed
 	OpenShared(ctx context.Context, actor fsm.Actor, slot string, custodians int, codes []slots.SharedCode, entered time.Time) error
@@ -69,6 +72,7 @@ func New(h *acts.Host, around Around) *Custody {
 	c := &Custody{h: h, deps: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
 		keyring: keyring{h, around.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
 	c.Cards = &Cards{c: c}
+	c.comparisons.wrong = guess.New[string](wrongCodes, 0)
 	c.expired = func(k needKey) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()

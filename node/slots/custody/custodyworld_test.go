@@ -36,6 +36,8 @@ type slotsOf struct {
 
 func (f *slotsOf) One(slot string) (slots.View, error) { return slots.View{Label: slot}, nil }
 
+func (f *slotsOf) IsOpenWith(string, []byte) (bool, error) { return false, nil }
+
 func (f *slotsOf) AwaitShares() []acts.ShareNeed { return slices.Clone(f.waits) }
 
 func (f *slotsOf) OpenShared(_ context.Context, _ fsm.Actor, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {

@@ -17,7 +17,7 @@ import (
 // A handover carries a code, or shares, from the node where a user entered them to the node that needs them. Besides
 // mutual TLS, it is encrypted for the receiver's sealing key, half of which is in its HSM, so a stolen TLS key cannot read it.
 type handover struct {
-	Kind    string        `json:"kind"` // handCode or handShares
+	Kind    string        `json:"kind"` // handCode, handCompare or handShares
 	Cluster string        `json:"cluster"`
 	From    string        `json:"from"`
 	To      string        `json:"to"`
@@ -29,8 +29,9 @@ type handover struct {
 }
 
 const (
-	handCode   = "code"
-	handShares = "shares"
+	handCode    = "code"
+	handCompare = "compare"
+	handShares  = "shares"
 
 	// handoverLife is the lifetime of a handover: an activation ends within that or is given up.
 	handoverLife = replay.Lifetime
@@ -128,7 +129,7 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 		return acts.Refuse("the handover is for another node, cluster or purpose")
 	case len(h.Sealed) == 0, len(h.Slot) > 64, h.Age < 0, h.Age > handoverLife:
 		return acts.Refuse("the handover is not well-formed")
-	case h.Actor.Kind != fsm.ByAccount && h.Actor.Kind != fsm.ByConsole:
+	case kind != handCompare && h.Actor.Kind != fsm.ByAccount && h.Actor.Kind != fsm.ByConsole: // a running act authorizes a comparison
 		return acts.Refuse("only people can send codes")
 	}
 	return h.Check(now)

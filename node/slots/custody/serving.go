@@ -12,6 +12,7 @@ import (
 // Routes for other nodes.
 const (
 	ActivatePath = "/node/v1/activate"
+	ComparePath  = "/node/v1/compare-code"
 	SharesPath   = "/node/v1/custody"
 )
 

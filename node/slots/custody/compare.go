@@ -1,0 +1,89 @@
+// This file lets a node that extends a takeover ask the node with the token whether a code is that token's. The code is compared with
+// the one that has opened the token, so a wrong one uses up none of its attempts. The node therefore limits the guesses itself.
+
+package custody
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/internal/guess"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+// wrongCodes is how many wrong codes a node compares for a slot. It is strict, because the code of an existing token may be short.
+var wrongCodes = guess.Rule{Burst: 5, Interval: time.Hour}
+
+// comparisons limits the wrong codes of each slot.
+type comparisons struct {
+	mu    sync.Mutex // held during a comparison, so that parallel guesses are counted too
+	wrong *guess.Limit[string]
+}
+
+// A compareAnswer is a node's response to a handover of the kind handCompare.
+type compareAnswer struct {
+	peerAnswer
+	Same bool `json:"same"`
+}
+
+// CompareCode reports whether the token of another node in a slot is open with a code. That node answers only while this one runs an
+// act that creates a token in the slot, so each attempt is authorized and in the audit log.
+func (c *Custody) CompareCode(ctx context.Context, node, slot string, code []byte) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+
+	var answer compareAnswer
+	h := handover{Kind: handCompare, To: node, Slot: slot, Actor: c.h.Self()}
+	if err := c.handovers.send(ctx, ComparePath, h, code, &answer); err != nil {
+		return false, err
+	}
+	return answer.Same, answer.err()
+}
+
+// ServeCompare answers CompareCode.
+func (c *Custody) ServeCompare(w http.ResponseWriter, r *http.Request) {
+	h, code, err := c.handovers.read(cluster.PeerOf(r), handCompare, r.Body)
+	if err != nil {
+		acts.Respond(w, http.StatusOK, answerOf(err))
+		return
+	}
+	defer clear(code)
+
+	same, err := c.compare(h.From, h.Slot, code)
+	acts.Respond(w, http.StatusOK, compareAnswer{answerOf(err), same})
+}
+
+// compare compares a code that another node has sent.
+func (c *Custody) compare(from, slot string, code []byte) (bool, error) {
+	if !createsToken(c.h.State(), from, slot) {
+		return false, acts.Refuse("%s does not know that %s is creating a token in slot %q: try again", c.h.Name(), from, slot)
+	}
+
+	c.comparisons.mu.Lock()
+	defer c.comparisons.mu.Unlock()
+
+	now := time.Now()
+	if now.Before(c.comparisons.wrong.Record(slot, now).Until) {
+		return false, acts.Refuse("%s has got too many wrong authentication codes for slot %q: try again in an hour", c.h.Name(), slot)
+	}
+
+	same, err := c.deps.Slots.IsOpenWith(slot, code)
+	if err == nil && !same {
+		c.comparisons.wrong.Allow(slot, now)
+	}
+	return same, err
+}
+
+// createsToken reports whether a node is running an act that gives it a token in a slot.
+func createsToken(s *fsm.State, node, slot string) bool {
+	for _, act := range s.Acts {
+		if act.Node == node && act.Act == "slot.create" && act.Object == "slot/"+slot {
+			return true
+		}
+	}
+	return false
+}
