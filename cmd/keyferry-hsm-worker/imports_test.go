@@ -15,7 +15,8 @@ var allowed = []string{
 	"github.com/fsnotify/fsnotify", // for the daemon's side of package hsm
 	"golang.org/x/crypto", "golang.org/x/sys", "golang.org/x/text",
 
-	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "hsm/worker", "pki/pubkey", "hsm/issuers",
+	"cmd/keyferry-hsm-worker", "hsm", "hsm/internal/poll", "pki/pubkey", "hsm/issuers",
+	"hsm/worker", "hsm/worker/keymgmt", "hsm/worker/keyuse", "hsm/worker/p11", "hsm/worker/selftest", "hsm/worker/tokens", "hsm/worker/transfer",
 	"internal/files", "internal/proc", "internal/rawsock", "internal/retry", "internal/schsm", "internal/softhsm",
 	"internal/ckr", "internal/progress", "internal/tlv",
 }

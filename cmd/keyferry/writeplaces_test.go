@@ -217,9 +217,9 @@ var writing = map[string]string{
 	"node/outbound write": "whole or not at all; what is missing is fetched again, or raises an alert",
 
 	"hsm diskFull":                   "a trial write to a file without a name",
-	"hsm/worker add":                 "the journal of new objects: without its entry, none is created",
-	"hsm/worker change":              "attributes that a module does not store: without them, the import or change fails",
-	"hsm/worker write":               "certificates that a token does not store: without the file, the import or change fails",
+	"hsm/worker/p11 Add":             "the journal of new objects: without its entry, none is created",
+	"hsm/worker/tokens Change":       "attributes that a module does not store: without them, the import or change fails",
+	"hsm/worker/p11 write":           "certificates that a token does not store: without the file, the import or change fails",
 	"node/hsms/rehearsal start":      "not on a node",
 	"hsm startProcess":               "a lock, without contents",
 	"internal/unixsock createSocket": "a name; the next start makes it anew",

@@ -7,27 +7,21 @@
 //
 // # How an operation arrives
 //
-// [Main] reads requests from a socket, and answers them concurrently. worker.handle looks each up in the table operations
-// (worker.go), which maps hsm.OpSign to worker.sign, and so on. Such a method gets its arguments as a struct of package hsm,
-// where the operation is documented. Typically it opens a session (withSession), takes a lock, calls the module, and
-// turns the module's return value into an hsm.Error (failure).
+// [Main] reads requests from a socket, and answers them concurrently. handle looks each up in the table operations, which maps
+// hsm.OpSign to keyuse.Sign, and so on. Such a function gets the tokens.Worker, and its arguments as a struct of package hsm, where
+// the operation is documented. Typically it opens a session (WithSession), takes a lock, calls the module, and turns the module's
+// return value into an hsm.Error (p11.Failure).
 //
-// There are three main locks, which are taken in this order:
+// # Packages
 //
-//   - openToken.cacheLock guards the listing of one token.
-//   - worker.lock is held for reading to find and read objects (withReadLock), and for writing to change anything
-//     (withWriteLock). SoftHSM returns corrupt objects if one thread lists while another writes.
-//   - worker.useLock is held for reading while applications sign or decrypt. withWriteLock waits for that too, but
-//     withCreateLock does not, so signatures continue while a key is generated.
+// Each imports only those below it. Their package comments list their files.
 //
-// # Central types
-//
-//   - worker is the state of the process. Its field lib is the module as a library (library.go), which wraps miekg/pkcs11 and
-//     verifies each new object. Its field direct makes the calls that this binding cannot make (cryptoki*.go).
-//   - openToken is a token that the user is logged in to. One session stays open, so that the login lasts.
-//   - object is the attributes that were read from one object, and listing is the cache of all objects of a token.
-//   - creation is a prepared call that creates an object, and intent is what that object must be.
-//   - transfer is an export or import in progress. It has a session, and lasts for several operations.
+//	selftest  finds out what a module and its tokens can do
+//	transfer  exports and imports keys; backup keys and key domains
+//	keyuse    signs, decrypts and derives for applications
+//	keymgmt   creates, changes and removes keys and certificates
+//	tokens    the state of the process: logins, sessions, locks, and the listing of each token
+//	p11       the binding: calls the module, and verifies each object that it creates
 //
 // # Terms
 //
@@ -44,22 +38,6 @@
 //   - Keys travel between tokens wrapped under a package key, a new AES key for each export. That is wrapped for the transport
 //     key, a key pair on the receiving token. A scheme says how: by ECDH (hsm.Scheme), RSA-OAEP (hsm.SchemeRSA) or
 //     CKM_RSA_AES_KEY_WRAP (hsm.SchemeWhole). A blob is a wrapped key.
-//
-// # Files
-//
-//	process and module       main, worker, library, cryptoki, constants, throttle, probe, proxy_*
-//	tokens and sessions      tokens, free_slot, device_removed, session_*, parallel
-//	listing objects          objects, listing, listing_*, listpublic, public, data
-//	identifying keys         identify_*, prove
-//	creating objects         create, create_*, keys, template
-//	cleaning up              temporary, journal, journal_leftovers, sweep
-//	changing keys            change, rename, adapt, freeze
-//	using keys               signing, decrypt, cipher, datakeys, mldsa
-//	copying keys             export, import, import_*, parallel_transfer, copyable, kwp, rsa_*, relay, owner_key
-//	backups and key domains  backup_key, domain, domain_*
-//	what tokens cannot hold  attribute_files, attribute_files_check, certificate_*
-//	testing a token          selftest, selftest_*
-//	particular devices       softhsm_*, touch, yubihsm, schsm, schsm_*, piv, nethsm, cloudkms
 //
 // ../DESIGN.md gives the reasons for the design as a whole.
 package worker

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/internal/proc"
 	"github.com/keyferry/keyferry/internal/rawsock"
 	"golang.org/x/sys/unix"
@@ -45,18 +47,18 @@ func Main() error {
 		return err
 	}
 	go proc.PaceGC(context.Background())
-	return serve(rawsock.Wrap(conn), newWorker())
+	return serve(rawsock.Wrap(conn), tokens.NewWorker())
 }
 
 // serve ends when the pipe has ended, the calls in flight too, and the module is shut down; or when [hsm.Lingering] has
 // passed.
-func serve(conn io.ReadWriter, w *worker) error {
+func serve(conn io.ReadWriter, w *tokens.Worker) error {
 	ended := &endWatch{conn: conn, ended: make(chan struct{})}
-	w.progress = func() { hsm.ReportProgress(conn) }
+	w.Progress = func() { hsm.ReportProgress(conn) }
 	done := make(chan error, 1)
 	go func() {
-		err := hsm.Serve(ended, w.handle)
-		w.close()
+		err := hsm.Serve(ended, func(op string, decode func(any) error) (any, error) { return handle(w, op, decode) })
+		w.Close()
 		done <- err
 	}()
 	select {
@@ -92,6 +94,9 @@ func (e *endWatch) Read(b []byte) (int, error) {
 	}
 	return n, err
 }
+
+// Calls returns the number of calls into the module. hsm.Serve sends it with each answer.
+func (*endWatch) Calls() uint64 { return p11.ProcessCalls() }
 
 // takeSecrets puts into the environment what the module reads there and other processes must not.
 func takeSecrets() error {

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// workerFor finds the token of an operation by the names of fields. With another name, the operation would get the wrong profile.
+// WorkerFor finds the token of an operation by the names of fields. With another name, the operation would get the wrong profile.
 func TestOperationsNameTheirToken(t *testing.T) {
 	ofModule := []string{hsm.OpOpen, hsm.OpInfo, hsm.OpInitToken, hsm.OpTouch, hsm.OpStopTests, hsm.OpProbe, hsm.OpDatabase}
 

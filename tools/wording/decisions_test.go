@@ -18,7 +18,7 @@ var readsText = map[string]string{
 	"pkcs11/p11client.Dial":            "crypto/tls",
 	"cmd/keyferry.explainArguments":    "cobra",
 	"cmd/keyferry-client.agentCommand": "pflag",
-	"hsm/worker.nameOf":                "miekg/pkcs11",
+	"hsm/worker/p11.NameOf":            "miekg/pkcs11",
 	"daemon/config.explainDecodeError": "go-toml",
 	"daemon/config.decodeHint":         "go-toml",
 	"node/backups.connect":             "x/crypto/ssh",

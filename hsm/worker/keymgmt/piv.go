@@ -2,7 +2,7 @@
 // place for one key and its certificate, selected by a CKA_ID of one byte; it is not a PKCS#11 slot. Writing overwrites what is
 // there, and needs the card's management key, which is the PIN of the security officer.
 
-package worker
+package keymgmt
 
 import (
 	"bytes"
@@ -10,50 +10,51 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
-func (w *worker) pivSlots(a hsm.TokenArgs) (reply hsm.PIVSlotsReply, err error) {
-	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
-		reply.Slots, err = w.readPIVSlots(t, s)
+func PIVSlots(w *tokens.Worker, a hsm.TokenArgs) (reply hsm.PIVSlotsReply, err error) {
+	err = w.WithListing(a.Serial, func(t *tokens.OpenToken, s pkcs11.SessionHandle) (err error) {
+		reply.Slots, err = readPIVSlots(w, t, s)
 		return err
 	})
 	return reply, err
 }
 
-// readPIVSlots describes the PIV slots of a card. The caller holds openToken.cacheLock.
-func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm.PIVSlot, err error) {
-	if w.profile.Creation != hsm.InPIVSlot {
+// readPIVSlots describes the PIV slots of a card. The caller holds OpenToken.CacheLock.
+func readPIVSlots(w *tokens.Worker, t *tokens.OpenToken, s pkcs11.SessionHandle) (slots []hsm.PIVSlot, err error) {
+	if w.Profile.Creation != hsm.InPIVSlot {
 		return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "it has no PIV slots"}
 	}
-	if err := w.refreshListing(t, s, scanNew); err != nil {
+	if err := w.RefreshListing(t, s, tokens.ScanNew); err != nil {
 		return nil, err
 	}
 
-	err = w.withReadLock(func() error {
-		module, err := w.lib.GetInfo()
+	err = w.WithReadLock(func() error {
+		module, err := w.Lib.GetInfo()
 		if err != nil {
 			return err
 		}
 
-		card, err := w.lib.GetTokenInfo(t.slot)
+		card, err := w.Lib.GetTokenInfo(t.Slot)
 		if err != nil {
 			return err
 		}
 
-		hides := hsm.HidesPIVKeys(version(module.LibraryVersion), version(card.FirmwareVersion))
+		hides := hsm.HidesPIVKeys(tokens.VersionText(module.LibraryVersion), tokens.VersionText(card.FirmwareVersion))
 		for id := []byte{1}; hsm.PIVSlotOf(id) != ""; id[0]++ {
 			slot := hsm.PIVSlot{Name: hsm.PIVSlotOf(id), ID: id[0]}
-			if slot.Contents, err = w.contentsOf(s, id); err != nil {
+			if slot.Contents, err = contentsOf(w, s, id); err != nil {
 				return err
 			}
 			slot.Unsure = hides && slot.Contents == ""
-			listed := t.cache.reply
+			listed := t.Cache.Reply
 			if at := slices.IndexFunc(listed.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, id) }); at >= 0 {
 				slot.Key = &listed.Keys[at]
 			}
@@ -70,31 +71,31 @@ func (w *worker) readPIVSlots(t *openToken, s pkcs11.SessionHandle) (slots []hsm
 }
 
 // contentsOf returns a digest of the objects in a PIV slot, or nothing if there are none. A certificate that the module cannot
-// parse is a data object. The caller holds worker.lock.
-func (w *worker) contentsOf(s pkcs11.SessionHandle, id []byte) (string, error) {
-	handles, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id)})
+// parse is a data object. The caller holds Worker.Lock.
+func contentsOf(w *tokens.Worker, s pkcs11.SessionHandle, id []byte) (string, error) {
+	handles, err := w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_ID, id)})
 	if err != nil || len(handles) == 0 {
 		return "", err
 	}
 	slices.Sort(handles)
 	sum := sha256.New()
 	for _, h := range handles {
-		o := w.read(s, h)
-		sum.Write(o.public)
-		sum.Write(o.values[pkcs11.CKA_VALUE])
+		o := w.Read(s, h)
+		sum.Write(o.Public)
+		sum.Write(o.Values[pkcs11.CKA_VALUE])
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:8]), nil
 }
 
-// writePIV creates a key or stores a certificate in a PIV slot, if the slot's contents are still as the caller has listed them. It
+// WritePIV creates a key or stores a certificate in a PIV slot, if the slot's contents are still as the caller has listed them. It
 // returns the key of the slot. A returned error means that nothing was written; a later failure is in reply.Err.
-func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err error) {
+func WritePIV(w *tokens.Worker, a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err error) {
 	defer clear(a.Code)
 	defer clear(a.ManagementKey)
 	id := []byte{a.ID}
 	begun := false
-	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		slots, err := w.readPIVSlots(t, s)
+	err = w.WithListing(a.Serial, func(t *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		slots, err := readPIVSlots(w, t, s)
 		if err != nil {
 			return err
 		}
@@ -104,28 +105,28 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 			return &hsm.Error{Code: hsm.BadInput, Detail: "the PIV slot has changed in the meantime; nothing was written"}
 		}
 		if a.Try {
-			return w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, func() error { return nil }) })
+			return w.WithWriteLock(func() error { return asManager(w, t, a.ManagementKey, a.Code, func() error { return nil }) })
 		}
 
-		write := func() error { return w.generateInPIVSlot(s, a.Spec) }
+		write := func() error { return generateInPIVSlot(w, s, a.Spec) }
 		if len(a.Certificate) > 0 {
 			if public, err := pubkey.OfCertificate(a.Certificate); err != nil || slots[at].Key == nil || !bytes.Equal(public.DER(), slots[at].Key.Public) {
 				return &hsm.Error{Code: hsm.BadInput, Detail: "the certificate is not for the key in the PIV slot"}
 			}
 			write = func() error {
-				_, err := w.lib.Ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
-					attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_VALUE, a.Certificate)})
+				_, err := w.Lib.Ctx.CreateObject(s, p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
+					p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_ID, id), p11.Attr(pkcs11.CKA_VALUE, a.Certificate)})
 				return err
 			}
 		}
 
 		begin := func() error { begun = true; return write() }
-		if err := w.withWriteLock(func() error { return w.asManager(t, a.ManagementKey, a.Code, begin) }); err != nil {
+		if err := w.WithWriteLock(func() error { return asManager(w, t, a.ManagementKey, a.Code, begin) }); err != nil {
 			return err
 		}
 
-		t.cache = listing{} // read everything again: the new objects have the handles of the old ones
-		if slots, err = w.readPIVSlots(t, s); err != nil {
+		t.Cache = tokens.Listing{} // read everything again: the new objects have the handles of the old ones
+		if slots, err = readPIVSlots(w, t, s); err != nil {
 			return err
 		}
 		if slots[at].Key == nil {
@@ -136,57 +137,40 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 	})
 
 	if begun {
-		reply.Err, _ = failure("", err).(*hsm.Error)
+		reply.Err, _ = p11.Failure("", err).(*hsm.Error)
 		return reply, nil
 	}
 	return reply, err
 }
 
 // asManager runs f with the rights of the management key, and then logs the user in again, whatever has happened. The caller holds
-// worker.lock for writing.
-func (w *worker) asManager(t *openToken, managementKey, code []byte, f func() error) error {
-	if err := w.lib.Logout(t.loginSession); err != nil {
+// Worker.Lock for writing.
+func asManager(w *tokens.Worker, t *tokens.OpenToken, managementKey, code []byte, f func() error) error {
+	if err := w.Lib.Logout(t.LoginSession); err != nil {
 		return err
 	}
 
-	err := w.direct.login(t.loginSession, pkcs11.CKU_SO, managementKey)
+	err := w.Direct.Login(t.LoginSession, pkcs11.CKU_SO, managementKey)
 	switch code, _ := errors.AsType[pkcs11.Error](err); {
 	case err == nil:
 		err = f()
-		w.lib.Logout(t.loginSession) // if this fails, the user's login below reports it
+		w.Lib.Logout(t.LoginSession) // if this fails, the user's login below reports it
 	case code == pkcs11.CKR_PIN_INCORRECT:
 		err = &hsm.Error{Code: hsm.WrongManagementKey}
 	case code == pkcs11.CKR_ARGUMENTS_BAD || code == pkcs11.CKR_PIN_LEN_RANGE:
-		err = &hsm.Error{Code: hsm.WrongManagementKey, Detail: "the module refused it with " + nameOf(code) + "; an AES key needs ykcs11 2.3 or later"}
+		err = &hsm.Error{Code: hsm.WrongManagementKey, Detail: "the module refused it with " + p11.NameOf(code) + "; an AES key needs ykcs11 2.3 or later"}
 	}
 
-	return cmp.Or(w.direct.login(t.loginSession, pkcs11.CKU_USER, code), err)
+	return cmp.Or(w.Direct.Login(t.LoginSession, pkcs11.CKU_USER, code), err)
 }
 
 // generateInPIVSlot uses only attributes that all versions of the module accept. The card decides the rest.
-func (w *worker) generateInPIVSlot(s pkcs11.SessionHandle, spec hsm.KeySpec) error {
-	generator, shape, err := shapeOf(spec)
+func generateInPIVSlot(w *tokens.Worker, s pkcs11.SessionHandle, spec hsm.KeySpec) error {
+	generator, shape, err := tokens.ShapeOf(spec)
 	if err != nil {
 		return err
 	}
-	place := attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, spec.ID)}
-	_, _, err = w.lib.Ctx.GenerateKeyPair(s, mechanism(generator, nil), append(shape, place...), place)
+	place := p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_ID, spec.ID)}
+	_, _, err = w.Lib.Ctx.GenerateKeyPair(s, p11.Mechanism(generator, nil), append(shape, place...), place)
 	return err
-}
-
-// withoutSynthetic returns the objects without those that a module generates or keeps for itself: placeholders for certificates, and on a PIV
-// card the attestation key and the card's own records.
-func (w *worker) withoutSynthetic(objects map[pkcs11.ObjectHandle]object) map[pkcs11.ObjectHandle]object {
-	if w.profile.Placeholder == "" {
-		return objects
-	}
-	objects = maps.Clone(objects)
-	maps.DeleteFunc(objects, func(_ pkcs11.ObjectHandle, o object) bool {
-		if w.profile.Creation == hsm.InPIVSlot && !o.readFailed && hsm.PIVSlotOf(o.values[pkcs11.CKA_ID]) == "" {
-			return true
-		}
-		names, err := pubkey.CertificateNames(o.values[pkcs11.CKA_VALUE])
-		return o.class == pkcs11.CKO_CERTIFICATE && err == nil && bytes.Contains(names.Issuer, []byte(w.profile.Placeholder))
-	})
-	return objects
 }

@@ -3,7 +3,7 @@
 // HSM, the worker remembers which attributes of a template were missing last time, and asks for their sizes in the first call. That
 // is only a guess about what to ask: each value and each absence still comes from the module.
 
-package worker
+package p11
 
 import (
 	"fmt"
@@ -42,15 +42,15 @@ func ampleSize(attribute uint) int {
 	switch attribute {
 	case pkcs11.CKA_VALUE:
 		return 8192 // a certificate with ML-DSA-87
-	case pkcs11.CKA_ALLOWED_MECHANISMS, pkcs11.CKA_WRAP_TEMPLATE, pkcs11.CKA_UNWRAP_TEMPLATE, attrDeriveTemplate:
+	case pkcs11.CKA_ALLOWED_MECHANISMS, pkcs11.CKA_WRAP_TEMPLATE, pkcs11.CKA_UNWRAP_TEMPLATE, AttrDeriveTemplate:
 		return 512
 	}
-	return (bufferSize(attribute) + 7) &^ 7
+	return (BufferSize(attribute) + 7) &^ 7
 }
 
 // attributesAtOnce reads attributes with one call if the object lacks the same ones as the last, and otherwise with two. If done is
 // false, the answers were not conclusive, and the caller must read the long way.
-func (c *cryptoki) attributesAtOnce(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) (values map[uint][]byte, done bool, err error) {
+func (c *Cryptoki) attributesAtOnce(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) (values map[uint][]byte, done bool, err error) {
 	template := fmt.Sprint(types)
 	last := &absence{}
 	if known, ok := c.absences.byTemplate.Load(template); ok {
@@ -67,7 +67,7 @@ func (c *cryptoki) attributesAtOnce(s pkcs11.SessionHandle, o pkcs11.ObjectHandl
 	for range 2 {
 		r, err := c.readPartly(s, o, wanted, onlySize)
 		switch {
-		case returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID):
+		case Returned(err, pkcs11.CKR_OBJECT_HANDLE_INVALID):
 			return nil, true, err
 		case err == errUnclear:
 			c.absences.byTemplate.Store(template, &absence{unclear: true})

@@ -2,7 +2,7 @@
 // and the functions that find, read, change and destroy token objects pass such handles on to this file. So listings, imports and
 // renewals need not know where a certificate is. certificate_store.go decides which ones come here.
 
-package worker
+package p11
 
 import (
 	"bytes"
@@ -41,8 +41,8 @@ type certificateFile struct {
 // fileHandles is the upper 32 bits of the made-up handles. It is ASCII text, so no module's pointer or counter has that value.
 const fileHandles = 0x4B464345
 
-// inFile reports whether a handle is that of a certificate in a file, which the module does not know.
-func inFile(h pkcs11.ObjectHandle) bool { return h>>32 == fileHandles }
+// InFile reports whether a handle is that of a certificate in a file, which the module does not know.
+func InFile(h pkcs11.ObjectHandle) bool { return h>>32 == fileHandles }
 
 const certificateSuffix = ".json"
 
@@ -76,7 +76,7 @@ func openCertificateFiles(prefix string) (*certificateFiles, error) {
 
 		f := certificateFile{name: entry.Name()}
 		if json.Unmarshal(text, &f.values) != nil || f.values == nil { // a damaged file is listed as an incomplete object
-			f.values = valuesOf(attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), attr(pkcs11.CKA_TOKEN, true)})
+			f.values = ValuesOf(Attributes{Attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), Attr(pkcs11.CKA_TOKEN, true)})
 		}
 		c.last++
 		c.objects[c.last] = f
@@ -90,7 +90,7 @@ func fileError(step string, err error) error {
 		Advice: "Check the disk of the data directory"}
 }
 
-func valuesOf(a attributes) map[uint][]byte {
+func ValuesOf(a Attributes) map[uint][]byte {
 	values := make(map[uint][]byte, len(a))
 	for _, one := range a {
 		values[one.Type] = one.Value
@@ -121,15 +121,15 @@ func (c *certificateFiles) write(h pkcs11.ObjectHandle, f certificateFile) error
 }
 
 // create stands in for C_CreateObject.
-func (c *certificateFiles) create(token string, template attributes) (pkcs11.ObjectHandle, error) {
+func (c *certificateFiles) create(token string, template Attributes) (pkcs11.ObjectHandle, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last++
-	return c.last, c.write(c.last, certificateFile{tokenPrefix(token) + rand.Text() + certificateSuffix, valuesOf(template)})
+	return c.last, c.write(c.last, certificateFile{tokenPrefix(token) + rand.Text() + certificateSuffix, ValuesOf(template)})
 }
 
 // search stands in for C_FindObjects.
-func (c *certificateFiles) search(token string, template attributes) (found []pkcs11.ObjectHandle) {
+func (c *certificateFiles) search(token string, template Attributes) (found []pkcs11.ObjectHandle) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	prefix := tokenPrefix(token)
@@ -142,7 +142,7 @@ func (c *certificateFiles) search(token string, template attributes) (found []pk
 	return found
 }
 
-func (f certificateFile) matches(template attributes) bool {
+func (f certificateFile) matches(template Attributes) bool {
 	return !slices.ContainsFunc(template, func(a *pkcs11.Attribute) bool {
 		value, has := f.values[a.Type]
 		return !has || !bytes.Equal(value, a.Value)
@@ -170,18 +170,18 @@ func (c *certificateFiles) attributes(h pkcs11.ObjectHandle, types []uint) (map[
 }
 
 // template returns all attributes of a certificate.
-func (c *certificateFiles) template(h pkcs11.ObjectHandle) (a attributes) {
+func (c *certificateFiles) template(h pkcs11.ObjectHandle) (a Attributes) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	values := c.objects[h].values
 	for _, t := range slices.Sorted(maps.Keys(values)) {
-		a = append(a, attr(t, values[t]))
+		a = append(a, Attr(t, values[t]))
 	}
 	return a
 }
 
 // set stands in for C_SetAttributeValue.
-func (c *certificateFiles) set(h pkcs11.ObjectHandle, a attributes) error {
+func (c *certificateFiles) set(h pkcs11.ObjectHandle, a Attributes) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f, there := c.objects[h]
@@ -190,7 +190,7 @@ func (c *certificateFiles) set(h pkcs11.ObjectHandle, a attributes) error {
 	}
 
 	f.values = maps.Clone(f.values)
-	maps.Copy(f.values, valuesOf(a))
+	maps.Copy(f.values, ValuesOf(a))
 	return c.write(h, f)
 }
 

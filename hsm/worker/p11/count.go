@@ -1,7 +1,7 @@
 // This file counts the calls into the module, for the daemon's budget and metrics. The C code wraps the module's function list, so no
 // call is missed, whichever binding makes it.
 
-package worker
+package p11
 
 /*
 #include <stdatomic.h>
@@ -46,11 +46,11 @@ func withCounts(list unsafe.Pointer) unsafe.Pointer {
 	return unsafe.Pointer(C.count_calls((*C.counted_list)(list)))
 }
 
-// threadCalls returns the number of calls that this thread has made, and that others have made for it.
-func threadCalls() int { return int(C.thread_calls()) }
+// ThreadCalls returns the number of calls that this thread has made, and that others have made for it.
+func ThreadCalls() int { return int(C.thread_calls()) }
 
-// addThreadCalls counts calls that other threads have made for this one. It has an effect only within spent, which locks the thread.
-func addThreadCalls(n int64) { C.add_thread_calls(C.argument(n)) }
+// AddThreadCalls counts calls that other threads have made for this one. It has an effect only within spent, which locks the thread.
+func AddThreadCalls(n int64) { C.add_thread_calls(C.argument(n)) }
 
-// Calls returns the number of calls that this process has made. hsm.Serve sends it with each answer.
-func (*endWatch) Calls() uint64 { return uint64(C.process_calls()) }
+// ProcessCalls returns the number of calls that this process has made.
+func ProcessCalls() uint64 { return uint64(C.process_calls()) }

@@ -2,7 +2,7 @@
 // table decides whether the worker does without one, sets it afterwards, or gives up. The answer depends on the object, which an
 // intent describes (create_intent.go). create_negotiate.go and create_readback.go apply the table.
 
-package worker
+package p11
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ const (
 
 // A need says how much an attribute matters in one situation, and why.
 type need struct {
-	when       func(i intent, a *pkcs11.Attribute) bool
+	when       func(i Intent, a *pkcs11.Attribute) bool
 	importance importance
 	protects   bool   // without it, a key could be taken, misused or lost
 	why        string // is shown to users, unless the attribute is optional
@@ -50,8 +50,8 @@ var attributeTable = []attributeRule{
 	{pkcs11.CKA_PUBLIC_EXPONENT, "CKA_PUBLIC_EXPONENT", false, describesObject},
 	{pkcs11.CKA_EC_PARAMS, "CKA_EC_PARAMS", false, describesObject},
 	{pkcs11.CKA_EC_POINT, "CKA_EC_POINT", false, describesObject},
-	{attrParameterSet, "CKA_PARAMETER_SET", false, describesObject},
-	{attrKMSAlgorithm, "CKA_KMS_ALGORITHM", false, describesObject},
+	{AttrParameterSet, "CKA_PARAMETER_SET", false, describesObject},
+	{AttrKMSAlgorithm, "CKA_KMS_ALGORITHM", false, describesObject},
 
 	// Where the object is, and how programs find it.
 	{pkcs11.CKA_TOKEN, "CKA_TOKEN", true, []need{
@@ -144,24 +144,24 @@ var (
 // vendorAttributeNeed applies to attributes that are not in the table: the vendor-defined ones that an hsm.Profile names.
 var vendorAttributeNeed = need{always, essential, false, "the module is known to require it"}
 
-func always(intent, *pkcs11.Attribute) bool    { return true }
-func isOn(_ intent, a *pkcs11.Attribute) bool  { return isTrue(a.Value) }
-func isOff(_ intent, a *pkcs11.Attribute) bool { return !isTrue(a.Value) }
+func always(Intent, *pkcs11.Attribute) bool    { return true }
+func isOn(_ Intent, a *pkcs11.Attribute) bool  { return isTrue(a.Value) }
+func isOff(_ Intent, a *pkcs11.Attribute) bool { return !isTrue(a.Value) }
 
-func ofCertificate(i intent, _ *pkcs11.Attribute) bool { return i.class() == pkcs11.CKO_CERTIFICATE }
-func ofPublicKey(i intent, _ *pkcs11.Attribute) bool   { return i.class() == pkcs11.CKO_PUBLIC_KEY }
+func ofCertificate(i Intent, _ *pkcs11.Attribute) bool { return i.class() == pkcs11.CKO_CERTIFICATE }
+func ofPublicKey(i Intent, _ *pkcs11.Attribute) bool   { return i.class() == pkcs11.CKO_PUBLIC_KEY }
 
-func ofAuxiliaryKey(i intent, _ *pkcs11.Attribute) bool       { return i.auxiliary }
-func ofOrdinaryPackageKey(i intent, _ *pkcs11.Attribute) bool { return i.ordinaryPackageKey }
+func ofAuxiliaryKey(i Intent, _ *pkcs11.Attribute) bool       { return i.auxiliary }
+func ofOrdinaryPackageKey(i Intent, _ *pkcs11.Attribute) bool { return i.ordinaryPackageKey }
 
 // hasNoEffect is true of a usage that a private key of this type cannot have, such as CKA_DECRYPT for an EC key. Many programs set
 // all usages.
-func hasNoEffect(i intent, a *pkcs11.Attribute) bool {
+func hasNoEffect(i Intent, a *pkcs11.Attribute) bool {
 	if i.class() != pkcs11.CKO_PRIVATE_KEY || a.Type == pkcs11.CKA_SIGN {
 		return false
 	}
 
-	may := func(t uint) bool { return isTrue(valueIn(i.Want, t)) }
+	may := func(t uint) bool { return isTrue(ValueIn(i.Want, t)) }
 	switch {
 	case i.keyType() != pkcs11.CKK_RSA:
 		return a.Type != pkcs11.CKA_DERIVE || i.keyType() != pkcs11.CKK_EC
@@ -173,16 +173,16 @@ func hasNoEffect(i intent, a *pkcs11.Attribute) bool {
 }
 
 // originalHasUsage is true of a temporary copy of a key, if the key itself has this usage.
-func originalHasUsage(i intent, a *pkcs11.Attribute) bool {
-	return isTrue(valueIn(usageOf(i.class(), i.originalUsage), a.Type))
+func originalHasUsage(i Intent, a *pkcs11.Attribute) bool {
+	return isTrue(ValueIn(UsageOf(i.class(), i.originalUsage), a.Type))
 }
 
 // ofNodeKey is true of a key pair that this Keyferry node generates for its own use, such as a transport key.
-func ofNodeKey(i intent, _ *pkcs11.Attribute) bool {
-	return i.call == callGeneratePair && isOwnID(valueIn(i.Want, pkcs11.CKA_ID))
+func ofNodeKey(i Intent, _ *pkcs11.Attribute) bool {
+	return i.call == CallGeneratePair && IsOwnID(ValueIn(i.Want, pkcs11.CKA_ID))
 }
 
-func letsTransportKeySign(i intent, a *pkcs11.Attribute) bool {
+func letsTransportKeySign(i Intent, a *pkcs11.Attribute) bool {
 	return ofNodeKey(i, a) && i.keyType() == pkcs11.CKK_EC && a.Type == pkcs11.CKA_SIGN
 }
 
@@ -196,29 +196,29 @@ func ruleFor(attribute uint) attributeRule {
 	return attributeRule{attribute: attribute, name: fmt.Sprintf("the attribute 0x%X", attribute), needs: []need{vendorAttributeNeed}}
 }
 
-func attributeName(attribute uint) string { return ruleFor(attribute).name }
+func AttributeName(attribute uint) string { return ruleFor(attribute).name }
 
 // need returns what the table says about an attribute of the object.
-func (i intent) need(a *pkcs11.Attribute) need {
+func (i Intent) need(a *pkcs11.Attribute) need {
 	needs := ruleFor(a.Type).needs
 	return needs[slices.IndexFunc(needs, func(n need) bool { return n.when(i, a) })]
 }
 
-func (i intent) importance(a *pkcs11.Attribute) importance { return i.need(a).importance }
+func (i Intent) importance(a *pkcs11.Attribute) importance { return i.need(a).importance }
 
 // reason says why Keyferry does not go on without an attribute, as a sentence without its full stop.
-func (i intent) reason(a *pkcs11.Attribute) string {
+func (i Intent) reason(a *pkcs11.Attribute) string {
 	n := i.need(a)
 	if n.protects {
-		return attributeName(a.Type) + " protects the key: " + n.why
+		return AttributeName(a.Type) + " protects the key: " + n.why
 	}
-	return attributeName(a.Type) + " is essential: " + n.why
+	return AttributeName(a.Type) + " is essential: " + n.why
 }
 
 // mismatch returns the error for an attribute that a new object lacks, and that cannot be corrected.
-func (i intent) mismatch(a *pkcs11.Attribute) error {
+func (i Intent) mismatch(a *pkcs11.Attribute) error {
 	e := &hsm.Error{Code: hsm.Unsupported, Call: i.call, Attribute: i.reason(a),
-		Detail: fmt.Sprintf("in %s, it does not give the object the intended %s, and does not let that be changed", i.call, attributeName(a.Type))}
+		Detail: fmt.Sprintf("in %s, it does not give the object the intended %s, and does not let that be changed", i.call, AttributeName(a.Type))}
 	if a.Type == pkcs11.CKA_ALLOWED_MECHANISMS {
 		e.Advice = "Use an HSM that keeps this restriction, or the HSM's own tools"
 	}

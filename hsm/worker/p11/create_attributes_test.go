@@ -1,6 +1,7 @@
-package worker
+package p11
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,12 +19,18 @@ func TestAttributeTableIsComplete(t *testing.T) {
 		return slices.ContainsFunc(attributeTable, func(rule attributeRule) bool { return rule.name == name })
 	}
 
-	files, err := filepath.Glob("*.go")
+	var files []string // of all packages of the worker
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".go") {
+			files = append(files, path)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	sent := regexp.MustCompile(`\b(?:attr|NewAttribute|template)\(pkcs11\.(CKA_\w+)`)
+	sent := regexp.MustCompile(`\b(?:Attr|NewAttribute|TemplateAttr)\(pkcs11\.(CKA_\w+)`)
 	found := 0
 	for _, file := range files {
 		source, err := os.ReadFile(file)
@@ -43,17 +50,17 @@ func TestAttributeTableIsComplete(t *testing.T) {
 	}
 
 	all := ^hsm.Usage(0)
-	computed := slices.Concat(usageOf(pkcs11.CKO_PUBLIC_KEY, all), usageOf(pkcs11.CKO_PRIVATE_KEY, all), usageOf(pkcs11.CKO_SECRET_KEY, all),
-		rules(hsm.NotCopyable|hsm.NotModifiable|hsm.NotDestroyable))
+	computed := slices.Concat(UsageOf(pkcs11.CKO_PUBLIC_KEY, all), UsageOf(pkcs11.CKO_PRIVATE_KEY, all), UsageOf(pkcs11.CKO_SECRET_KEY, all),
+		AttributesOfRules(hsm.NotCopyable|hsm.NotModifiable|hsm.NotDestroyable))
 	for _, a := range computed {
-		if !inTable(attributeName(a.Type)) {
-			t.Errorf("%s is not in attributeTable", attributeName(a.Type))
+		if !inTable(AttributeName(a.Type)) {
+			t.Errorf("%s is not in attributeTable", AttributeName(a.Type))
 		}
 	}
 
 	for _, rule := range attributeTable {
 		for _, on := range []bool{false, true} {
-			if (intent{}).need(attr(rule.attribute, on)).why == "" {
+			if (Intent{}).need(Attr(rule.attribute, on)).why == "" {
 				t.Errorf("%s has no reason", rule.name)
 			}
 		}
@@ -62,35 +69,35 @@ func TestAttributeTableIsComplete(t *testing.T) {
 
 // No form that is offered to a module lacks what protects a slot's key or a key domain, also while those are session objects.
 func TestProtectionIsNeverOptional(t *testing.T) {
-	protections := attributes{
-		attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, false), attr(pkcs11.CKA_UNWRAP_TEMPLATE, []byte{1}),
-		attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true), attr(pkcs11.CKA_ALLOWED_MECHANISMS, make([]byte, 8)),
+	protections := Attributes{
+		Attr(pkcs11.CKA_SENSITIVE, true), Attr(pkcs11.CKA_EXTRACTABLE, false), Attr(pkcs11.CKA_UNWRAP_TEMPLATE, []byte{1}),
+		Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true), Attr(pkcs11.CKA_ALLOWED_MECHANISMS, make([]byte, 8)),
 	}
-	slotKey := slices.Concat(protections, usageOf(pkcs11.CKO_PRIVATE_KEY, hsm.UseSign), attributes{
-		attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), attr(pkcs11.CKA_PRIVATE, true)})
-	domainKey := slices.Concat(protections, usageOf(pkcs11.CKO_SECRET_KEY, hsm.UseWrap|hsm.UseUnwrap), rules(hsm.NotCopyable|hsm.NotModifiable),
-		attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES)})
+	slotKey := slices.Concat(protections, UsageOf(pkcs11.CKO_PRIVATE_KEY, hsm.UseSign), Attributes{
+		Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), Attr(pkcs11.CKA_PRIVATE, true)})
+	domainKey := slices.Concat(protections, UsageOf(pkcs11.CKO_SECRET_KEY, hsm.UseWrap|hsm.UseUnwrap), AttributesOfRules(hsm.NotCopyable|hsm.NotModifiable),
+		Attributes{Attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES)})
 
 	for _, token := range []bool{false, true} {
-		where := attr(pkcs11.CKA_TOKEN, token)
+		where := Attr(pkcs11.CKA_TOKEN, token)
 		for name, c := range map[string]struct {
-			creation
+			Creation
 			also []uint
 		}{
-			"slot":   {creation{template: with(slotKey, where), identity: []byte{1}}, []uint{pkcs11.CKA_PRIVATE}},
-			"domain": {creation{template: with(domainKey, where)}, []uint{pkcs11.CKA_COPYABLE, pkcs11.CKA_MODIFIABLE}},
+			"slot":   {Creation{Template: With(slotKey, where), Identity: []byte{1}}, []uint{pkcs11.CKA_PRIVATE}},
+			"domain": {Creation{Template: With(domainKey, where)}, []uint{pkcs11.CKA_COPYABLE, pkcs11.CKA_MODIFIABLE}},
 		} {
-			c.call = callUnwrap
+			c.call = CallUnwrap
 			c.temporary = !token
 
-			forms := c.fallbackTemplates(templatePair{object: c.template})
+			forms := c.fallbackTemplates(templatePair{object: c.Template})
 			if len(forms) == 0 {
 				t.Fatalf("%s: no other form is offered", name)
 			}
 			for _, f := range forms {
 				for _, needed := range append(typesOf(protections), c.also...) {
-					if valueIn(f.object, needed) == nil {
-						t.Errorf("%s, on the token %v: a form lacks %s", name, token, attributeName(needed))
+					if ValueIn(f.object, needed) == nil {
+						t.Errorf("%s, on the token %v: a form lacks %s", name, token, AttributeName(needed))
 					}
 				}
 			}

@@ -2,7 +2,7 @@
 // refused template is offered again in other variants, with implied attributes added or with some left out. No variant for a real
 // key lacks an essential attribute (create_attributes.go), and the new object is compared with the original template afterwards.
 
-package worker
+package p11
 
 import (
 	"slices"
@@ -12,7 +12,7 @@ import (
 )
 
 // A templatePair is one variant of the templates of a call. Only a key pair has a public template.
-type templatePair struct{ public, object attributes }
+type templatePair struct{ public, object Attributes }
 
 func (f templatePair) equal(other templatePair) bool {
 	return slices.Equal(f.public, other.public) && slices.Equal(f.object, other.object)
@@ -38,11 +38,11 @@ func omissions(f templatePair) []omission {
 		}
 		list = append(list, omission{names, allOptional})
 	}
-	return append(list, omission{typesOf(without(all, names...)), true}, omission{typesOf(all), true})
+	return append(list, omission{typesOf(Without(all, names...)), true}, omission{typesOf(all), true})
 }
 
 // applyTo returns a template without the omitted attributes.
-func (o omission) applyTo(a attributes, i intent) attributes {
+func (o omission) applyTo(a Attributes, i Intent) Attributes {
 	return slices.DeleteFunc(slices.Clone(a), func(a *pkcs11.Attribute) bool {
 		switch i.importance(a) {
 		case optional:
@@ -55,19 +55,19 @@ func (o omission) applyTo(a attributes, i intent) attributes {
 }
 
 // fallbackTemplates returns the variants to try after first was refused, in order and without duplicates.
-func (c creation) fallbackTemplates(first templatePair) []templatePair {
+func (c Creation) fallbackTemplates(first templatePair) []templatePair {
 	object := c.intent()
 	public := c.publicIntent()
 
 	bases := []templatePair{first}
-	implied := without(c.implied, typesOf(first.object)...)
+	implied := Without(c.Implied, typesOf(first.object)...)
 	if len(implied) > 0 {
-		bases = append(bases, templatePair{with(public.Want, first.public...), with(first.object, implied...)})
+		bases = append(bases, templatePair{With(public.Want, first.public...), With(first.object, implied...)})
 	}
 
 	forms := []templatePair{first}
 	for _, omit := range omissions(first) {
-		omitsName := slices.ContainsFunc(only(first.object, omit.types...), isName)
+		omitsName := slices.ContainsFunc(Only(first.object, omit.types...), IsName)
 		if omitsName && c.knownToWork && !c.anyName {
 			// The module has taken such objects before, so it refuses only this ID or label. After a crash, nothing would find an
 			// object without them.
@@ -87,26 +87,26 @@ func (c creation) fallbackTemplates(first templatePair) []templatePair {
 
 // negotiate makes the call with the first variant of a template that the module accepts. If there is none, the error is that of
 // the original. In a self-test, an object can come with an error (findRefused), and the caller must then destroy it.
-func (l *library) negotiate(s pkcs11.SessionHandle, c creation, template attributes) (publicKey, object pkcs11.ObjectHandle, err error) {
-	first := templatePair{c.public, template}
+func (l *Library) negotiate(s pkcs11.SessionHandle, c Creation, template Attributes) (publicKey, object pkcs11.ObjectHandle, err error) {
+	first := templatePair{c.Public, template}
 	publicKey, object, err = c.do(first.public, first.object)
 	if err == nil {
 		return publicKey, object, nil
 	}
 
-	refusal := inCall(c.call, err)
-	if !refusesTemplate(refusal) {
+	refusal := InCall(c.call, err)
+	if !RefusesTemplate(refusal) {
 		return 0, 0, refusal
 	}
 
 	for _, f := range c.fallbackTemplates(first) {
 		publicKey, object, err = c.do(f.public, f.object)
 		if err == nil {
-			l.noteOmitted(s, c.call, c.omitted(first, f)...)
+			l.NoteOmitted(s, c.call, c.omitted(first, f)...)
 			return publicKey, object, nil
 		}
-		if !refusesTemplate(err) {
-			return 0, 0, inCall(c.call, err)
+		if !RefusesTemplate(err) {
+			return 0, 0, InCall(c.call, err)
 		}
 	}
 
@@ -117,16 +117,16 @@ func (l *library) negotiate(s pkcs11.SessionHandle, c creation, template attribu
 }
 
 // omitted returns the optional attributes of first that the accepted variant lacks.
-func (c creation) omitted(first, accepted templatePair) []uint {
-	lacking := func(asked, got attributes, i intent) attributes {
-		return slices.DeleteFunc(without(asked, typesOf(got)...), func(a *pkcs11.Attribute) bool { return i.importance(a) != optional })
+func (c Creation) omitted(first, accepted templatePair) []uint {
+	lacking := func(asked, got Attributes, i Intent) Attributes {
+		return slices.DeleteFunc(Without(asked, typesOf(got)...), func(a *pkcs11.Attribute) bool { return i.importance(a) != optional })
 	}
 	return typesOf(slices.Concat(lacking(first.object, accepted.object, c.intent()), lacking(first.public, accepted.public, c.publicIntent())))
 }
 
 // refusalCandidates returns the attributes that may be why all variants were refused: those that are essential for Keyferry, but
 // without which PKCS#11 would still create an object.
-func (c creation) refusalCandidates(template attributes) attributes {
+func (c Creation) refusalCandidates(template Attributes) Attributes {
 	i := c.intent()
 	return slices.DeleteFunc(slices.Clone(template), func(a *pkcs11.Attribute) bool {
 		if a.Type == pkcs11.CKA_TOKEN && !isTrue(a.Value) {
@@ -139,36 +139,36 @@ func (c creation) refusalCandidates(template attributes) attributes {
 
 // findRefused leaves out essential attributes until the call succeeds, to tell which one the module refuses. The object that it returns
 // with the error is not protected, so this is only for the keys of a self-test.
-func (c creation) findRefused(first templatePair, refusal error) (publicKey, object pkcs11.ObjectHandle, err error) {
+func (c Creation) findRefused(first templatePair, refusal error) (publicKey, object pkcs11.ObjectHandle, err error) {
 	i := c.intent()
-	omit := omission{typesOf(without(slices.Concat(first.object, first.public), pkcs11.CKA_ID, pkcs11.CKA_LABEL)), true}
+	omit := omission{typesOf(Without(slices.Concat(first.object, first.public), pkcs11.CKA_ID, pkcs11.CKA_LABEL)), true}
 	least := templatePair{omit.applyTo(first.public, c.publicIntent()), omit.applyTo(first.object, i)}
 
 	// Leave out each candidate alone, then more and more of them together. Keyferry cannot do without any, so it is enough to name one.
 	candidates := c.refusalCandidates(first.object)
-	var trials []attributes
+	var trials []Attributes
 	for _, a := range candidates {
-		trials = append(trials, attributes{a})
+		trials = append(trials, Attributes{a})
 	}
 	for n := 2; n <= len(candidates); n++ {
 		trials = append(trials, candidates[:n])
 	}
 
 	blame := func(a *pkcs11.Attribute) error {
-		return attributeError{refusal, "The module refuses " + attributeName(a.Type) + " there. " + i.reason(a)}
+		return attributeError{refusal, "The module refuses " + AttributeName(a.Type) + " there. " + i.reason(a)}
 	}
 
-	var changeAnswer attributes
+	var changeAnswer Attributes
 	for _, leftOut := range trials {
-		for _, f := range []templatePair{first, least, {least.public, with(c.implied, least.object...)}} {
-			publicKey, object, err = c.do(f.public, without(f.object, typesOf(leftOut)...))
+		for _, f := range []templatePair{first, least, {least.public, With(c.Implied, least.object...)}} {
+			publicKey, object, err = c.do(f.public, Without(f.object, typesOf(leftOut)...))
 			if err == nil {
 				return publicKey, object, blame(leftOut[len(leftOut)-1])
 			}
-			if !refusesTemplate(err) {
+			if !RefusesTemplate(err) {
 				return 0, 0, refusal
 			}
-			if len(leftOut) == 1 && f.equal(first) && !returned(err, returnValue(refusal), pkcs11.CKR_TEMPLATE_INCOMPLETE) {
+			if len(leftOut) == 1 && f.equal(first) && !Returned(err, ReturnValue(refusal), pkcs11.CKR_TEMPLATE_INCOMPLETE) {
 				changeAnswer = append(changeAnswer, leftOut[0])
 			}
 		}
@@ -184,16 +184,16 @@ func (c creation) findRefused(first templatePair, refusal error) (publicKey, obj
 
 // listRefusalCandidates adds to a refusal the names of the attributes that may have caused it, if the object is a private or
 // secret key and the return value is about an attribute.
-func (c creation) listRefusalCandidates(first templatePair, refusal error) error {
+func (c Creation) listRefusalCandidates(first templatePair, refusal error) error {
 	var names []string
 	for _, a := range c.refusalCandidates(first.object) {
-		names = append(names, attributeName(a.Type))
+		names = append(names, AttributeName(a.Type))
 	}
 
-	if c.class() != pkcs11.CKO_PRIVATE_KEY && c.class() != pkcs11.CKO_SECRET_KEY {
+	if c.Class() != pkcs11.CKO_PRIVATE_KEY && c.Class() != pkcs11.CKO_SECRET_KEY {
 		return refusal
 	}
-	if len(names) == 0 || !returned(refusal, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_READ_ONLY) {
+	if len(names) == 0 || !Returned(refusal, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_READ_ONLY) {
 		return refusal
 	}
 	return attributeError{refusal, "The module refuses an attribute that Keyferry cannot leave out, such as " + strings.Join(names, ", ") +
@@ -208,10 +208,10 @@ type attributeError struct {
 
 func (e attributeError) Unwrap() error { return e.error }
 
-// markTestSession records that a session will hold only the keys of a self-test, for which findRefused may be used.
-func (l *library) markTestSession(s pkcs11.SessionHandle) { l.testSessions.Store(s, true) }
+// MarkTestSession records that a session will hold only the keys of a self-test, for which findRefused may be used.
+func (l *Library) MarkTestSession(s pkcs11.SessionHandle) { l.testSessions.Store(s, true) }
 
-func (l *library) holdsOnlyTestKeys(s pkcs11.SessionHandle) bool {
+func (l *Library) holdsOnlyTestKeys(s pkcs11.SessionHandle) bool {
 	_, marked := l.testSessions.Load(s)
 	return marked
 }

@@ -1,7 +1,7 @@
 // This file records which optional attributes had to be left out of templates for a token (create_negotiate.go), so that the
 // self-test can report them.
 
-package worker
+package p11
 
 import (
 	"slices"
@@ -18,22 +18,22 @@ type omittedAttribute struct {
 	attribute uint
 }
 
-func (l *library) noteOmitted(s pkcs11.SessionHandle, call string, types ...uint) {
+func (l *Library) NoteOmitted(s pkcs11.SessionHandle, call string, types ...uint) {
 	if l.unverified { // such calls test the module with templates that it should refuse
 		return
 	}
 	for _, t := range types {
-		l.omitted.Store(omittedAttribute{l.slotOf(s), call, t}, true)
+		l.omitted.Store(omittedAttribute{l.SlotOf(s), call, t}, true)
 	}
 }
 
-// omittedAttributes returns the line of the self-test that says which optional attributes a token does without, if there are any.
-func (l *library) omittedAttributes(s pkcs11.SessionHandle) []hsm.Ability {
-	slot := l.slotOf(s)
+// OmittedAttributes returns the line of the self-test that says which optional attributes a token does without, if there are any.
+func (l *Library) OmittedAttributes(s pkcs11.SessionHandle) []hsm.Ability {
+	slot := l.SlotOf(s)
 	var names, calls []string
 	for key := range l.omitted.Range {
 		if o := key.(omittedAttribute); o.slot == slot {
-			names = append(names, attributeName(o.attribute))
+			names = append(names, AttributeName(o.attribute))
 			calls = append(calls, o.call)
 		}
 	}

@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -13,36 +13,43 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
 
-// cryptoki makes the calls that miekg/pkcs11 cannot make: C_WrapKey in one go (asking for the size
+// Cryptoki makes the calls that miekg/pkcs11 cannot make: C_WrapKey in one go (asking for the size
 // first doubles the work in SoftHSM and fails in NSS), C_GetAttributeValue that tells which of several
 // attributes are there, and the calls with codes, from bytes that can be wiped.
-type cryptoki struct {
+type Cryptoki struct {
 	list   *C.list_t
-	folder string // must have room before each call that writes to a token
+	Folder string // must have room before each call that writes to a token
 
 	throttles throttles
 	absences  absences
 	files     *certificateFiles
 
-	// unfinished counts the failed calls that may have left an operation active in their session.
-	unfinished atomic.Uint64
+	// Unfinished counts the failed calls that may have left an operation active in their session.
+	Unfinished atomic.Uint64
 }
 
 // loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
 // p11-kit answers each one with a new instance, which is not initialized.
-func loadCryptoki(ctx *pkcs11.Ctx, path string) (*cryptoki, error) {
+func loadCryptoki(ctx *pkcs11.Ctx, path string) (*Cryptoki, error) {
 	context := *(**C.context_t)(unsafe.Pointer(ctx))
-	if context.handle != loadedLibrary(path) || context.list == nil { // the handle shows that the context has the expected layout
+	if context.handle != LoadedLibrary(path) || context.list == nil { // the handle shows that the context has the expected layout
 		return nil, errors.New("the library has no function list")
 	}
 	context.list = (*C.list_t)(withCounts(unsafe.Pointer(context.list)))
-	if loadedLibrary(pkcs11ProxyLibrary) != nil {
+	if LoadedLibrary(Pkcs11ProxyLibrary) != nil {
 		context.list = (*C.list_t)(withoutPointers(unsafe.Pointer(context.list)))
 	}
-	return &cryptoki{list: context.list}, nil
+	return &Cryptoki{list: context.list}, nil
+}
+
+// Configure adapts the calls to the profile of the module. It is called once, before any token is open.
+func (c *Cryptoki) Configure(p hsm.Profile) {
+	c.throttles.on = p.Throttles
+	c.absences.on = p.Networked
 }
 
 func rv(code C.ulong_t) error {

@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -21,8 +21,8 @@ import (
 
 const unavailable = ^C.ulong_t(0) // CK_UNAVAILABLE_INFORMATION
 
-// bufferSize is how much is offered for an attribute at first; most fit, and the rest are asked for again.
-func bufferSize(attribute uint) int {
+// BufferSize is how much is offered for an attribute at first; most fit, and the rest are asked for again.
+func BufferSize(attribute uint) int {
 	switch attribute {
 	case pkcs11.CKA_VALUE, pkcs11.CKA_SUBJECT:
 		return 4096
@@ -35,7 +35,7 @@ func bufferSize(attribute uint) int {
 }
 
 // getAttributes calls C_GetAttributeValue.
-func (c *cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, arr []C.attr_t) error {
+func (c *Cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, arr []C.attr_t) error {
 	asked := slices.Clone(arr)
 	return c.throttles.call(&c.throttles.read, func() error {
 		copy(arr, asked) // a call that has failed may have changed the lengths
@@ -43,13 +43,13 @@ func (c *cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, 
 	})
 }
 
-// mostAttribute bounds one attribute value.
-const mostAttribute = 64 << 10
+// MostAttribute bounds one attribute value.
+const MostAttribute = 64 << 10
 
-// attributes reads several attributes with one call. Those that the object does not have, or does not
+// Attributes reads several attributes with one call. Those that the object does not have, or does not
 // show, are missing from the result.
-func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) (map[uint][]byte, error) {
-	if inFile(o) {
+func (c *Cryptoki) Attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) (map[uint][]byte, error) {
+	if InFile(o) {
 		return c.files.attributes(o, types)
 	}
 	if c.absences.on {
@@ -58,12 +58,12 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 		}
 	}
 
-	values, short, err := c.read(s, o, types, bufferSize)
+	values, short, err := c.Read(s, o, types, BufferSize)
 	if err != nil && len(types) > 1 {
 		// One bad attribute spoils the call: SoftHSM 2.6.1 fails on the dates of private objects.
 		values = map[uint][]byte{}
 		for _, t := range types {
-			one, more, err1 := c.read(s, o, []uint{t}, bufferSize)
+			one, more, err1 := c.Read(s, o, []uint{t}, BufferSize)
 			if err1 == nil {
 				err, short = nil, append(short, more...)
 				maps.Copy(values, one)
@@ -79,7 +79,7 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 		if size == 0 {
 			continue
 		}
-		more, _, err := c.read(s, o, []uint{t}, func(uint) int { return size })
+		more, _, err := c.Read(s, o, []uint{t}, func(uint) int { return size })
 		if err != nil {
 			return nil, err
 		}
@@ -92,7 +92,7 @@ func (c *cryptoki) attributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 
 // sizes returns the sizes of attributes, with 0 for those that are missing or too long. It asks for all at once, followed by CKA_CLASS,
 // whose size shows that the module has continued after a missing one. Otherwise it asks for each.
-func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) []int {
+func (c *Cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint) []int {
 	ask := func(types ...uint) ([]int, error) {
 		arr, sizes := make([]C.attr_t, len(types)), make([]int, len(types))
 		for i, t := range types {
@@ -100,7 +100,7 @@ func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []
 		}
 		err := c.getAttributes(s, o, arr)
 		for i, a := range arr {
-			if a.len <= mostAttribute {
+			if a.len <= MostAttribute {
 				sizes[i] = int(a.len)
 			}
 		}
@@ -108,7 +108,7 @@ func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []
 	}
 	if len(types) > 1 {
 		sizes, err := ask(append(slices.Clip(types), pkcs11.CKA_CLASS)...)
-		if sizes[len(types)] == C.sizeof_ulong_t && (err == nil || returned(err, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_SENSITIVE)) {
+		if sizes[len(types)] == C.sizeof_ulong_t && (err == nil || Returned(err, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID, pkcs11.CKR_ATTRIBUTE_SENSITIVE)) {
 			return sizes
 		}
 	}
@@ -121,9 +121,9 @@ func (c *cryptoki) sizes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []
 	return sizes
 }
 
-// read makes one C_GetAttributeValue call (PKCS#11 2.40, 4.6.5: an attribute that is missing, hidden
+// Read makes one C_GetAttributeValue call (PKCS#11 2.40, 4.6.5: an attribute that is missing, hidden
 // or longer than its buffer gets the length CK_UNAVAILABLE_INFORMATION, and the others their values).
-func (c *cryptoki) read(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint, room func(uint) int) (values map[uint][]byte, short []uint, err error) {
+func (c *Cryptoki) Read(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint, room func(uint) int) (values map[uint][]byte, short []uint, err error) {
 	total := 0
 	for _, t := range types {
 		total += room(t)
@@ -164,7 +164,7 @@ var errUnclear = errors.New("the module does not tell which attributes an object
 
 // readPartly makes one C_GetAttributeValue call, which asks only for the size of the attributes in onlySize. CKA_CLASS comes last: its
 // value shows that the module has continued after a missing attribute.
-func (c *cryptoki) readPartly(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types, onlySize []uint) (partialReading, error) {
+func (c *Cryptoki) readPartly(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types, onlySize []uint) (partialReading, error) {
 	asked := slices.DeleteFunc(slices.Clone(types), func(t uint) bool { return t == pkcs11.CKA_CLASS })
 	asked = append(asked, pkcs11.CKA_CLASS)
 	arr := make([]C.attr_t, len(asked))
@@ -186,7 +186,7 @@ func (c *cryptoki) readPartly(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 	}
 
 	err := c.getAttributes(s, o, arr)
-	if err != nil && !returned(err, pkcs11.CKR_BUFFER_TOO_SMALL, pkcs11.CKR_ATTRIBUTE_SENSITIVE, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID) {
+	if err != nil && !Returned(err, pkcs11.CKR_BUFFER_TOO_SMALL, pkcs11.CKR_ATTRIBUTE_SENSITIVE, pkcs11.CKR_ATTRIBUTE_TYPE_INVALID) {
 		return partialReading{}, err
 	}
 	if arr[len(arr)-1].len != C.sizeof_ulong_t {
@@ -214,8 +214,8 @@ func (c *cryptoki) readPartly(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, typ
 	return r, nil
 }
 
-// same reports, with one call, whether some attributes still have the known values, and those without a value are still missing.
-func (c *cryptoki) same(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint, known map[uint][]byte) bool {
+// Same reports, with one call, whether some attributes still have the known values, and those without a value are still missing.
+func (c *Cryptoki) Same(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint, known map[uint][]byte) bool {
 	space := func(t uint) int { return len(known[t]) + 8 } // with more than is needed, a length that the module leaves as it is differs
 	total := 0
 	for _, t := range types {

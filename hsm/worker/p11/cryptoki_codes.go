@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -20,22 +20,22 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-func (c *cryptoki) login(s pkcs11.SessionHandle, user uint, code []byte) error {
-	if err := hsm.CheckRoom(c.folder); err != nil {
+func (c *Cryptoki) Login(s pkcs11.SessionHandle, user uint, code []byte) error {
+	if err := hsm.CheckRoom(c.Folder); err != nil {
 		return err
 	}
 	return rv(C.login(c.list, C.ulong_t(s), C.ulong_t(user), ptr(code), C.ulong_t(len(code))))
 }
 
-func (c *cryptoki) initPIN(s pkcs11.SessionHandle, code []byte) error {
-	if err := hsm.CheckRoom(c.folder); err != nil {
+func (c *Cryptoki) InitPIN(s pkcs11.SessionHandle, code []byte) error {
+	if err := hsm.CheckRoom(c.Folder); err != nil {
 		return err
 	}
 	return rv(C.init_pin(c.list, C.ulong_t(s), ptr(code), C.ulong_t(len(code))))
 }
 
-func (c *cryptoki) setPIN(s pkcs11.SessionHandle, old, code []byte) error {
-	if err := hsm.CheckRoom(c.folder); err != nil {
+func (c *Cryptoki) SetPIN(s pkcs11.SessionHandle, old, code []byte) error {
+	if err := hsm.CheckRoom(c.Folder); err != nil {
 		return err
 	}
 	return rv(C.set_pin(c.list, C.ulong_t(s), ptr(old), C.ulong_t(len(old)), ptr(code), C.ulong_t(len(code))))

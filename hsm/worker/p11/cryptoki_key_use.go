@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -44,9 +44,9 @@ import (
 // mostSignature is room for any signature: that of ML-DSA-87 has 4,627 bytes.
 const mostSignature = 5 << 10
 
-// sign calls C_SignInit and, once, C_Sign: to ask for the size first can take a device as long as the signature. The parameter stays
+// Sign calls C_SignInit and, once, C_Sign: to ask for the size first can take a device as long as the signature. The parameter stays
 // in memory, because tpm2-pkcs11 reads it again in C_Sign. begun reports whether the first call succeeded.
-func (c *cryptoki) sign(s pkcs11.SessionHandle, m *pkcs11.Mechanism, key pkcs11.ObjectHandle, data []byte) (signature []byte, begun bool, err error) {
+func (c *Cryptoki) Sign(s pkcs11.SessionHandle, m *pkcs11.Mechanism, key pkcs11.ObjectHandle, data []byte) (signature []byte, begun bool, err error) {
 	out := C.calloc(1, mostSignature) // mostly unused, so it is kept from the garbage collector
 	defer C.free(out)
 	n, started := C.ulong_t(mostSignature), C.int(0)
@@ -56,32 +56,32 @@ func (c *cryptoki) sign(s pkcs11.SessionHandle, m *pkcs11.Mechanism, key pkcs11.
 		err = pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
 	}
 	if err != nil {
-		c.unfinished.Add(uint64(started))
+		c.Unfinished.Add(uint64(started))
 		return nil, started != 0, err
 	}
 	return C.GoBytes(out, C.int(n)), true, nil
 }
 
-// decrypt calls C_DecryptInit and, once, C_Decrypt, into memory that can be wiped. begun reports whether the first succeeded.
-func (c *cryptoki) decrypt(s pkcs11.SessionHandle, p padding, key pkcs11.ObjectHandle, ciphertext []byte) (plain []byte, begun bool, err error) {
+// Decrypt calls C_DecryptInit and, once, C_Decrypt, into memory that can be wiped. begun reports whether the first succeeded.
+func (c *Cryptoki) Decrypt(s pkcs11.SessionHandle, p Padding, key pkcs11.ObjectHandle, ciphertext []byte) (plain []byte, begun bool, err error) {
 	out := make([]byte, len(ciphertext))
 	n, started := C.ulong_t(len(out)), C.int(0)
-	err = rv(C.decrypt(c.list, C.ulong_t(s), C.ulong_t(p.mechanism), C.ulong_t(p.hash), C.ulong_t(p.mgf), ptr(p.label), C.ulong_t(len(p.label)),
+	err = rv(C.decrypt(c.list, C.ulong_t(s), C.ulong_t(p.Mechanism), C.ulong_t(p.Hash), C.ulong_t(p.Mgf), ptr(p.Label), C.ulong_t(len(p.Label)),
 		C.ulong_t(key), ptr(ciphertext), C.ulong_t(len(ciphertext)), ptr(out), &n, &started))
 	if err == nil && n > C.ulong_t(len(out)) {
 		err = pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
 	}
 	if err != nil {
 		clear(out)
-		c.unfinished.Add(uint64(started))
+		c.Unfinished.Add(uint64(started))
 		return nil, started != 0, err
 	}
 	clear(out[n:])
 	return out[:n], true, nil
 }
 
-// secret encrypts, decrypts or computes a MAC, into memory that can be wiped. begun reports whether the first call succeeded.
-func (c *cryptoki) secret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hsm.SecretOp) (result []byte, begun bool, err error) {
+// Secret encrypts, decrypts or computes a MAC, into memory that can be wiped. begun reports whether the first call succeeded.
+func (c *Cryptoki) Secret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hsm.SecretOp) (result []byte, begun bool, err error) {
 	init := map[hsm.Usage]C.int{hsm.UseSign: C.SIGN_INIT, hsm.UseEncrypt: C.ENCRYPT_INIT, hsm.UseDecrypt: C.DECRYPT_INIT}[op.Usage()]
 	iv, out := bytes.Clone(op.IV), make([]byte, len(op.Data)+128)
 	n, started := C.ulong_t(len(out)), C.int(0)
@@ -100,4 +100,10 @@ func (c *cryptoki) secret(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, op hs
 	}
 	clear(out[n:])
 	return out[:n], true, nil
+}
+
+// A Padding is a mechanism for decryption, in the numbers of PKCS#11.
+type Padding struct {
+	Mechanism, Hash, Mgf uint
+	Label                []byte
 }

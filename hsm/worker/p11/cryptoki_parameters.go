@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -11,18 +11,18 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// cbcData builds the parameter of CKM_AES_CBC_ENCRYPT_DATA (CK_AES_CBC_ENCRYPT_DATA_PARAMS, PKCS#11
+// CbcData builds the parameter of CKM_AES_CBC_ENCRYPT_DATA (CK_AES_CBC_ENCRYPT_DATA_PARAMS, PKCS#11
 // 2.40, 2.16.1) with an IV of zero. Call free after the PKCS#11 call.
-func cbcData(data []byte) (parameter []byte, free func()) {
+func CbcData(data []byte) (parameter []byte, free func()) {
 	p := C.CBytes(data)
 	var d C.cbc_data_t
 	d.data, d.len = p, C.ulong_t(len(data))
 	return C.GoBytes(unsafe.Pointer(&d), C.int(unsafe.Sizeof(d))), func() { C.free(p) }
 }
 
-// template builds an attribute whose value is an array of attributes, such as CKA_UNWRAP_TEMPLATE. Call
+// TemplateAttr builds an attribute whose value is an array of attributes, such as CKA_UNWRAP_TEMPLATE. Call
 // free after the PKCS#11 call.
-func template(attribute uint, inner []*pkcs11.Attribute) (*pkcs11.Attribute, func()) {
+func TemplateAttr(attribute uint, inner []*pkcs11.Attribute) (*pkcs11.Attribute, func()) {
 	n := C.size_t(len(inner)) * C.size_t(unsafe.Sizeof(C.attr_t{}))
 	mem := C.calloc(1, n)
 	arr := unsafe.Slice((*C.attr_t)(mem), len(inner))

@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -25,9 +25,9 @@ import "C"
 
 import "github.com/miekg/pkcs11"
 
-// missing names functions that the module has only as stubs. They are called while no session is open: where they are more
+// Missing names functions that the module has only as stubs. They are called while no session is open: where they are more
 // than stubs, they can do nothing but say that there is none.
-func (c *cryptoki) missing() []string {
+func (c *Cryptoki) Missing() []string {
 	names := []string{}
 	for _, f := range []struct {
 		name  string

@@ -1,4 +1,4 @@
-package worker
+package p11
 
 /*
 #include "cryptoki.h"
@@ -23,13 +23,13 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// wrapKey calls C_WrapKey once with room for size bytes. The parameters of RSA-OAEP are those of oaep.
-func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs11.ObjectHandle, size int) ([]byte, error) {
+// WrapKey calls C_WrapKey once with room for size bytes. The parameters of RSA-OAEP are those of oaep.
+func (c *Cryptoki) WrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs11.ObjectHandle, size int) ([]byte, error) {
 	out := unsafe.Slice((*byte)(C.calloc(1, C.size_t(size))), size) // mostly unused, so it is kept from the garbage collector
 	defer C.free(unsafe.Pointer(unsafe.SliceData(out)))
 	n := C.ulong_t(size)
 	if err := rv(C.wrap_key(c.list, C.ulong_t(s), C.ulong_t(mechanism), C.ulong_t(kek), C.ulong_t(key), ptr(out), &n)); err != nil {
-		return nil, inCall("C_WrapKey", err)
+		return nil, InCall("C_WrapKey", err)
 	}
 	if n > C.ulong_t(size) {
 		return nil, pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
@@ -37,8 +37,8 @@ func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs
 	return bytes.Clone(out[:n]), nil
 }
 
-// rsaAESWrapParameter is the parameter of CKM_RSA_AES_KEY_WRAP (CK_RSA_AES_KEY_WRAP_PARAMS): an AES-256 key, and RSA-OAEP as oaep has it.
-func rsaAESWrapParameter() []byte {
+// RSAAESWrapParameter is the parameter of CKM_RSA_AES_KEY_WRAP (CK_RSA_AES_KEY_WRAP_PARAMS): an AES-256 key, and RSA-OAEP as oaep has it.
+func RSAAESWrapParameter() []byte {
 	p := C.whole()
 	return C.GoBytes(unsafe.Pointer(p), C.int(unsafe.Sizeof(*p)))
 }

@@ -1,8 +1,8 @@
 // This file is a write-ahead log for the creation of objects. Before a call that could leave an unwanted object on the token if
 // the worker is killed, the worker writes an entry that says how to recognize that object. The next worker reads the entries, and
-// journal_leftovers.go removes their objects.
+// tokens/leftovers.go removes their objects.
 
-package worker
+package p11
 
 import (
 	"crypto/rand"
@@ -19,30 +19,30 @@ import (
 	"github.com/keyferry/keyferry/internal/files"
 )
 
-// A journal holds the entries of one module. Each entry is a file next to the module's lock file.
-type journal struct {
+// A Journal holds the entries of one module. Each entry is a file next to the module's lock file.
+type Journal struct {
 	prefix string // of the file names; empty if entries are only kept in memory
 
 	mu        sync.Mutex
-	abandoned []*journalEntry // entries whose operation is over, and whose objects may still exist
+	abandoned []*JournalEntry // entries whose operation is over, and whose objects may still exist
 }
 
-// A journalEntry says how to recognize the objects of one call. It is stored as JSON, and has nothing secret.
-type journalEntry struct {
+// A JournalEntry says how to recognize the objects of one call. It is stored as JSON, and has nothing secret.
+type JournalEntry struct {
 	Token     string
-	Intent    intent
+	Intent    Intent
 	Temporary bool     `json:",omitempty"`
 	Identity  []byte   `json:",omitempty"` // public key or check value; only if the module may ignore ID and label
 	CopyOf    []byte   `json:",omitempty"`
 	Before    []string `json:",omitempty"` // objects that existed before, and could be mistaken for the new one
 
-	// Place is the device's key number into which a family (owner_key.go) unwraps a key. It was unused before.
+	// Place is the device's key number into which a family (transfer/owner_key.go) unwraps a key. It was unused before.
 	Place uint `json:",omitempty"`
 	// Replaced is the old certificate of the key at Place. If it is set, no key is created: the key is getting another certificate.
 	Replaced []byte `json:",omitempty"`
 
 	// Importing marks an entry that stands for the import of a whole batch, on a token that had no half-written object before.
-	// worker.sweep uses it.
+	// keymgmt.Sweep uses it.
 	Importing bool `json:",omitempty"`
 
 	path  string
@@ -52,9 +52,9 @@ type journalEntry struct {
 const journalSuffix = ".journal"
 
 // openJournal reads what earlier workers have left. An entry that cannot be read proves nothing, and is dropped.
-func openJournal(prefix string) *journal {
-	j := &journal{prefix: prefix}
-	if !j.isPersistent() {
+func openJournal(prefix string) *Journal {
+	j := &Journal{prefix: prefix}
+	if !j.IsPersistent() {
 		return j
 	}
 
@@ -63,20 +63,20 @@ func openJournal(prefix string) *journal {
 		if !strings.HasPrefix(f.Name(), filepath.Base(prefix)+".") || !strings.HasSuffix(f.Name(), journalSuffix) {
 			continue
 		}
-		e := &journalEntry{path: filepath.Join(filepath.Dir(prefix), f.Name())}
+		e := &JournalEntry{path: filepath.Join(filepath.Dir(prefix), f.Name())}
 		if text, err := os.ReadFile(e.path); err == nil {
-			j.end(e, json.Unmarshal(text, e) != nil)
+			j.End(e, json.Unmarshal(text, e) != nil)
 		}
 	}
 
 	return j
 }
 
-func (j *journal) isPersistent() bool { return j.prefix != "" }
+func (j *Journal) IsPersistent() bool { return j.prefix != "" }
 
-// add writes an entry to disk, unless the journal is only in memory.
-func (j *journal) add(e *journalEntry) error {
-	if !j.isPersistent() {
+// Add writes an entry to disk, unless the journal is only in memory.
+func (j *Journal) Add(e *JournalEntry) error {
+	if !j.IsPersistent() {
 		return nil
 	}
 
@@ -95,15 +95,15 @@ func (j *journal) add(e *journalEntry) error {
 	return nil
 }
 
-// end deletes an entry if settled is true, which means that its objects are gone, or are meant to stay. Otherwise the entry is
+// End deletes an entry if settled is true, which means that its objects are gone, or are meant to stay. Otherwise the entry is
 // abandoned, and its objects are removed later. e may be nil.
-func (j *journal) end(e *journalEntry, settled bool) {
+func (j *Journal) End(e *JournalEntry, settled bool) {
 	if e == nil {
 		return
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.abandoned = slices.DeleteFunc(j.abandoned, func(other *journalEntry) bool { return other == e })
+	j.abandoned = slices.DeleteFunc(j.abandoned, func(other *JournalEntry) bool { return other == e })
 	if !settled {
 		j.abandoned = append(j.abandoned, e)
 	} else if e.path != "" && os.Remove(e.path) == nil && e.Identity != nil {
@@ -111,9 +111,9 @@ func (j *journal) end(e *journalEntry, settled bool) {
 	}
 }
 
-// takeDue returns the abandoned entries of a token that were not tried within pause, and marks them as tried. importing selects
-// them by journalEntry.Importing.
-func (j *journal) takeDue(token string, importing bool, pause time.Duration) (list []*journalEntry) {
+// TakeDue returns the abandoned entries of a token that were not tried within pause, and marks them as tried. importing selects
+// them by JournalEntry.Importing.
+func (j *Journal) TakeDue(token string, importing bool, pause time.Duration) (list []*JournalEntry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, e := range j.abandoned {

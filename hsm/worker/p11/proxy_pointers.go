@@ -2,7 +2,7 @@
 // its daemon crashes when it follows a pointer in them. The C code wraps the module's function list, and refuses such calls: those
 // with a nested template, such as CKA_UNWRAP_TEMPLATE, or with a label for RSA-OAEP.
 
-package worker
+package p11
 
 /*
 #include <stddef.h>

@@ -1,4 +1,4 @@
-package worker
+package p11
 
 import (
 	"crypto/ecdh"
@@ -9,23 +9,23 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// edwards25519 is CKA_EC_PARAMS of Ed25519 keys: the curve's name as a PrintableString.
-var edwards25519 = append([]byte{0x13, 12}, "edwards25519"...)
+// Edwards25519 is CKA_EC_PARAMS of Ed25519 keys: the curve's name as a PrintableString.
+var Edwards25519 = append([]byte{0x13, 12}, "edwards25519"...)
 
-// publicOf gives the SubjectPublicKeyInfo of a public or private key object, nil when it has not all of it.
-func publicOf(o object) []byte {
+// PublicOf gives the SubjectPublicKeyInfo of a public or private key object, nil when it has not all of it.
+func PublicOf(o Object) []byte {
 	var k *pubkey.Key
 	var err error
-	params, point := o.values[pkcs11.CKA_EC_PARAMS], o.values[pkcs11.CKA_EC_POINT]
-	switch kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE); kt {
+	params, point := o.Values[pkcs11.CKA_EC_PARAMS], o.Values[pkcs11.CKA_EC_POINT]
+	switch kt, _ := o.Ulong(pkcs11.CKA_KEY_TYPE); kt {
 	case pkcs11.CKK_RSA:
-		k, err = pubkey.NewRSA(o.values[pkcs11.CKA_MODULUS], o.values[pkcs11.CKA_PUBLIC_EXPONENT])
+		k, err = pubkey.NewRSA(o.Values[pkcs11.CKA_MODULUS], o.Values[pkcs11.CKA_PUBLIC_EXPONENT])
 	case pkcs11.CKK_EC:
 		k, err = pubkey.NewEC(params, point)
-	case keyTypeEdwards, keyTypeMontgomery:
+	case KeyTypeEdwards, KeyTypeMontgomery:
 		k, err = pubkey.NewEdwards(params, point)
-	case keyTypeMLDSA:
-		k, err = pubkey.NewMLDSA(o.mldsaType(), o.values[pkcs11.CKA_VALUE])
+	case KeyTypeMLDSA:
+		k, err = pubkey.NewMLDSA(o.MLDSAType(), o.Values[pkcs11.CKA_VALUE])
 	default:
 		return nil
 	}
@@ -35,15 +35,15 @@ func publicOf(o object) []byte {
 	return k.DER()
 }
 
-// fits reports whether a public key can belong to a private key of that type.
-func fits(spki []byte, typ, curve string) bool {
+// PublicKeyFits reports whether a public key can belong to a private key of that type.
+func PublicKeyFits(spki []byte, typ, curve string) bool {
 	k, err := pubkey.Parse(spki)
 	return err == nil && k.Type == typ && (typ != pubkey.EC || k.Curve == curve)
 }
 
-// publicAttributes are the attributes of a public key object that carry its numbers. Where the source has CKA_EC_PARAMS in
+// PublicAttributes are the attributes of a public key object that carry its numbers. Where the source has CKA_EC_PARAMS in
 // another form than the curve's object identifier, params are those.
-func publicAttributes(spki, params []byte) (keyType uint, attributes []*pkcs11.Attribute, err error) {
+func PublicAttributes(spki, params []byte) (keyType uint, attributes []*pkcs11.Attribute, err error) {
 	k, err := pubkey.Parse(spki)
 	if err != nil {
 		return 0, nil, &hsm.Error{Code: hsm.BadInput, Detail: "public key: " + err.Error()}
@@ -61,11 +61,11 @@ func publicAttributes(spki, params []byte) (keyType uint, attributes []*pkcs11.A
 		return pkcs11.CKK_EC, ecAttributes(params, k.Point()), nil
 	case pubkey.Ed25519:
 		if params == nil {
-			params = edwards25519
+			params = Edwards25519
 		}
-		return keyTypeEdwards, ecAttributes(params, k.Point()), nil
+		return KeyTypeEdwards, ecAttributes(params, k.Point()), nil
 	case pubkey.MLDSA44, pubkey.MLDSA65, pubkey.MLDSA87:
-		return keyTypeMLDSA, []*pkcs11.Attribute{parameterSet(k.Type), attr(pkcs11.CKA_VALUE, k.Point())}, nil
+		return KeyTypeMLDSA, []*pkcs11.Attribute{ParameterSet(k.Type), Attr(pkcs11.CKA_VALUE, k.Point())}, nil
 	}
 	return 0, nil, &hsm.Error{Code: hsm.Unsupported, Detail: "public keys of the type " + k.Type}
 }
@@ -75,8 +75,8 @@ func ecAttributes(params, point []byte) []*pkcs11.Attribute {
 	return []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_EC_PARAMS, params), pkcs11.NewAttribute(pkcs11.CKA_EC_POINT, der)}
 }
 
-// p521 checks a point of an ephemeral or transport key before a module sees it.
-func p521(b []byte) error {
+// CheckP521 checks a point of an ephemeral or transport key before a module sees it.
+func CheckP521(b []byte) error {
 	if _, err := ecdh.P521().NewPublicKey(b); err != nil {
 		return &hsm.Error{Code: hsm.BadInput, Detail: "not a point on P-521"}
 	}

@@ -1,8 +1,8 @@
-// This file copies keys between SmartCard-HSMs, by implementing the interface family (owner_key.go). OpenSC cannot wrap their
+// This file copies keys between SmartCard-HSMs, by implementing the interface tokens.Family (tokens/family.go). OpenSC cannot wrap their
 // keys, so the worker sends the card's own commands (schsm_card.go). The wrapping key is the card's DKEK (device key encryption
 // key), which the owner has loaded. A place (schsm.Place) is one of the card's numbered key references.
 
-package worker
+package p11
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-func (c *smartCard) wrappingKeys() (found []hsm.FoundKey, err error) {
+func (c *SmartCard) WrappingKeys() (found []hsm.FoundKey, err error) {
 	err = c.do(func() error {
 		dkek, err := c.DKEK()
 		if dkek != nil {
@@ -26,11 +26,11 @@ func (c *smartCard) wrappingKeys() (found []hsm.FoundKey, err error) {
 	return found, err
 }
 
-func (c *smartCard) wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
+func (c *SmartCard) Wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
 	err = c.do(func() error {
 		p, found, err := c.placeOf(k.ID, k.Public)
 		if !found {
-			return cmp.Or(err, errKeyChanged())
+			return cmp.Or(err, ErrKeyChanged())
 		}
 		if blob, err = p.Wrap(); err != nil {
 			return cardError(err, hsm.NotExtractable)
@@ -41,7 +41,7 @@ func (c *smartCard) wrap(_ hsm.FoundKey, k hsm.Key) (blob []byte, err error) {
 }
 
 // checkDKEK refuses a wrapped key that is not under the card's first DKEK. A card can have several.
-func (c *smartCard) checkDKEK(blob []byte) error {
+func (c *SmartCard) checkDKEK(blob []byte) error {
 	dkek, err := c.DKEK()
 	if err == nil && (dkek == nil || !schsm.IsUnder(blob, dkek)) {
 		return &hsm.Error{Code: hsm.NoWrappingKey, Detail: "the key belongs to another DKEK", Advice: "Copy this key with the maker's tools"}
@@ -49,7 +49,7 @@ func (c *smartCard) checkDKEK(blob []byte) error {
 	return err
 }
 
-func (c *smartCard) testKey(hsm.FoundKey) (blob, public []byte, err error) {
+func (c *SmartCard) TestKey(hsm.FoundKey) (blob, public []byte, err error) {
 	err = c.do(func() error {
 		return c.inFreePlace(nil, false, func(p schsm.Place) error {
 			point, err := p.GenerateTestKey()
@@ -64,7 +64,7 @@ func (c *smartCard) testKey(hsm.FoundKey) (blob, public []byte, err error) {
 	return blob, public, err
 }
 
-func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func(signer) error) (original bool, err error) {
+func (c *SmartCard) Unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func(Signer) error) (original bool, err error) {
 	if keep && !k.Extractable {
 		if err := c.mark(k.Public, k.Public); err != nil {
 			return false, err
@@ -98,14 +98,14 @@ func (c *smartCard) unwrap(_ hsm.FoundKey, k hsm.Incoming, keep bool, prove func
 
 // inFreePlace lets f create a key in an unused place, which it records in the journal. The key is removed again unless keep is set
 // and f succeeds. No other program can take the place meanwhile.
-func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) error) error {
+func (c *SmartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) error) error {
 	p, err := c.Free()
 	if err != nil {
 		return err
 	}
 
-	e := &journalEntry{Token: c.serial, Place: uint(p.Reference), Identity: public}
-	if err := c.journal.add(e); err != nil {
+	e := &JournalEntry{Token: c.serial, Place: uint(p.Reference), Identity: public}
+	if err := c.journal.Add(e); err != nil {
 		return err
 	}
 
@@ -113,11 +113,11 @@ func (c *smartCard) inFreePlace(public []byte, keep bool, f func(schsm.Place) er
 	if err = f(p); err != nil || !keep {
 		left = p.Clear()
 	}
-	c.journal.end(e, left == nil)
+	c.journal.End(e, left == nil)
 	return cmp.Or(err, left)
 }
 
-func (c *smartCard) sweep(e *journalEntry) error {
+func (c *SmartCard) Sweep(e *JournalEntry) error {
 	return c.do(func() error {
 		p := schsm.Place{Card: c.Card, Reference: byte(e.Place)}
 		if e.Replaced != nil {
@@ -127,14 +127,14 @@ func (c *smartCard) sweep(e *journalEntry) error {
 			return err
 		}
 		if id, _, _ := p.Names(); id != nil { // the module would go on showing the key, so the token must be opened again
-			defer c.token.removed.Store(true)
+			defer c.token.Removed.Store(true)
 		}
 		return p.Clear()
 	})
 }
 
 // placeOf finds the place of a key. The module does not tell it, so each key with the ID is asked to sign.
-func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ error) {
+func (c *SmartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ error) {
 	places, err := c.WithID(id)
 	for _, p := range places {
 		if found, err := signsFor(p, public); found || err != nil {
@@ -146,18 +146,18 @@ func (c *smartCard) placeOf(id, public []byte) (_ schsm.Place, found bool, _ err
 
 // signsFor reports whether the key in a place makes a signature that a public key verifies.
 func signsFor(p schsm.Place, public []byte) (bool, error) {
-	m, data, err := hsm.ProofInput(hsm.Key{Public: public}, challenge())
+	m, data, err := hsm.ProofInput(hsm.Key{Public: public}, Challenge())
 	if err != nil {
 		return false, nil
 	}
 	signature, err := signerAt(p, public)(m, data)
-	if isTransient(err) {
+	if IsTransient(err) {
 		return false, err
 	}
-	return hsm.VerifyProof(public, challenge(), signature) == nil, nil
+	return hsm.VerifyProof(public, Challenge(), signature) == nil, nil
 }
 
-func signerAt(p schsm.Place, public []byte) signer {
+func signerAt(p schsm.Place, public []byte) Signer {
 	return func(m hsm.Mechanism, data []byte) (signature []byte, err error) {
 		k, err := pubkey.Parse(public)
 		switch {
@@ -190,3 +190,6 @@ func cardError(err error, kind hsm.Code) error {
 	}
 	return err
 }
+
+// A Signer signs with a key that may have no handle yet.
+type Signer func(m hsm.Mechanism, data []byte) ([]byte, error)

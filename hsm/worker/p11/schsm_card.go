@@ -1,7 +1,7 @@
 // This file manages the worker's own PC/SC connection to a SmartCard-HSM, next to that of the PKCS#11 module OpenSC. The other
 // schsm files use it for commands that OpenSC lacks. It is made when the user logs in, and relies on OpenSC's login.
 
-package worker
+package p11
 
 import (
 	"errors"
@@ -15,36 +15,27 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A smartCard is a second connection to a SmartCard-HSM that OpenSC has logged in to.
-type smartCard struct {
+// A SmartCard is a second connection to a SmartCard-HSM that OpenSC has logged in to.
+type SmartCard struct {
 	*schsm.Card
-	token   *openToken
+	token   *Presence
 	serial  string
-	journal *journal
+	journal *Journal
 	files   map[schsm.File]bool // the card's files at the time of the login
-	stale   atomic.Bool         // the module shows a key wrongly until it is restarted
+	Stale   atomic.Bool         // the module shows a key wrongly until it is restarted
 }
 
 // cardPatience limits the wait for a card that OpenSC never releases, as with its option lock_login.
 const cardPatience = 10 * time.Second
 
-// connectCard connects to the card of a token, if it is a SmartCard-HSM. Without that the token signs, but neither copies nor creates keys.
-func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
-	if w.epoch == 0 || !hsm.ProfileOf(hsm.Info{Tokens: []hsm.TokenInfo{info}}).OnCard() {
-		return
-	}
-
-	module, _ := w.lib.GetInfo()
-	if hsm.ProfileOf(hsm.Info{Manufacturer: module.ManufacturerID, Tokens: []hsm.TokenInfo{info}}).Family != hsm.FamilySmartCardHSM {
-		return
-	}
-
-	slot, _ := w.lib.GetSlotInfo(t.slot) // after a failure the name is empty, and matches no reader
-	c := &smartCard{token: t, serial: serial, journal: w.lib.journal}
+// OpenCard connects to the card in a slot, which CardIn then returns. number is the serial number that its token shows.
+func (l *Library) OpenCard(slot uint, token *Presence, serial, number string) error {
+	reader, _ := l.GetSlotInfo(slot) // after a failure the name is empty, and matches no reader
+	c := &SmartCard{token: token, serial: serial, journal: l.Journal}
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		c.Card, err = schsm.Open(strings.TrimSuffix(slot.SlotDescription, "..."), info.Number) // OpenSC shortens long names
+		c.Card, err = schsm.Open(strings.TrimSuffix(reader.SlotDescription, "..."), number) // OpenSC shortens long names
 		done <- err
 	}()
 
@@ -53,58 +44,57 @@ func (w *worker) connectCard(t *openToken, info hsm.TokenInfo, serial string) {
 	case err = <-done:
 	case <-time.After(cardPatience):
 	}
-	if err == nil {
-		c.Do(func() (err error) { c.files, err = c.Files(); return err }) // after a failure, cardChanged reports a change
-		if w.profile.Family == "" {                                       // it also does for a card that was absent when the profile was chosen
-			c.files = nil
-		}
-		w.lib.cards.Store(t.slot, c)
-	} else if !errors.Is(err, errors.ErrUnsupported) {
-		t.cardErr = err
+	if err != nil {
+		return err
 	}
+
+	c.Do(func() (err error) { c.files, err = c.Files(); return err }) // after a failure, HasChanged reports a change
+	if l.Profile.Family == "" {                                       // it also does for a card that was absent when the profile was chosen
+		c.files = nil
+	}
+	l.cards.Store(slot, c)
+	return nil
 }
 
-// checkCard returns an error if connectCard has failed.
-func (t *openToken) checkCard() error {
-	if t.cardErr == nil {
-		return nil
-	}
-	return &hsm.Error{Code: hsm.Unsupported, Detail: "no second connection to the card: " + t.cardErr.Error(),
-		Advice: "Switch off lock_login and connect_exclusive in opensc.conf, and restart Keyferry"}
-}
-
-// disconnectCard must precede the end of the process, or pcscd resets the card.
-func (l *library) disconnectCard(slot any) {
+// DisconnectCard must precede the end of the process, or pcscd resets the card.
+func (l *Library) DisconnectCard(slot any) {
 	if c, found := l.cards.LoadAndDelete(slot); found {
-		c.(*smartCard).Close()
+		c.(*SmartCard).Close()
 	}
 }
 
-// cardIn returns the connection to the card in a slot, or nil.
-func (l *library) cardIn(slot uint) *smartCard {
+// DisconnectCards is DisconnectCard for all slots.
+func (l *Library) DisconnectCards() {
+	for slot := range l.cards.Range {
+		l.DisconnectCard(slot)
+	}
+}
+
+// CardIn returns the connection to the card in a slot, or nil.
+func (l *Library) CardIn(slot uint) *SmartCard {
 	found, _ := l.cards.Load(slot)
-	c, _ := found.(*smartCard)
+	c, _ := found.(*SmartCard)
 	return c
 }
 
-// cardOf returns the connection to the card of a session, or nil if the token is no connected SmartCard-HSM.
-func (l *library) cardOf(s pkcs11.SessionHandle) (*smartCard, error) {
-	if l.profile.Family != hsm.FamilySmartCardHSM {
+// CardOf returns the connection to the card of a session, or nil if the token is no connected SmartCard-HSM.
+func (l *Library) CardOf(s pkcs11.SessionHandle) (*SmartCard, error) {
+	if l.Profile.Family != hsm.FamilySmartCardHSM {
 		return nil, nil
 	}
 	session, err := l.GetSessionInfo(s)
 	if err != nil { // OpenSC closes the sessions when it notices that the login is lost
 		return nil, pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 	}
-	return l.cardIn(session.SlotID), nil
+	return l.CardIn(session.SlotID), nil
 }
 
 // do runs f with exclusive access to the card, after checking the login. f must not call the module, which would wait for the card.
-func (c *smartCard) do(f func() error) error {
-	if c.token.removed.Load() {
+func (c *SmartCard) do(f func() error) error {
+	if c.token.Removed.Load() {
 		return pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 	}
-	return c.token.noteIfRemoved(cardError(c.Do(func() error {
+	return c.token.NoteIfRemoved(cardError(c.Do(func() error {
 		if err := c.CheckLogin(); err != nil {
 			return err
 		}
@@ -112,18 +102,12 @@ func (c *smartCard) do(f func() error) error {
 	}), hsm.Device))
 }
 
-// cardChanged reports whether a card has other files than those that the module has read.
-func (w *worker) cardChanged(a hsm.TokenArgs) (changed bool, err error) {
-	err = w.withSession(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
-		c := w.lib.cardIn(t.slot)
-		if c == nil {
-			return nil
-		}
-		return c.do(func() error {
-			files, err := c.Files()
-			changed = c.stale.Load() || !maps.Equal(files, c.files)
-			return err
-		})
+// HasChanged reports whether the card has other files than at the login, or the module shows a key wrongly.
+func (c *SmartCard) HasChanged() (changed bool, err error) {
+	err = c.do(func() error {
+		files, err := c.Files()
+		changed = c.Stale.Load() || !maps.Equal(files, c.files)
+		return err
 	})
-	return changed, failure("token "+a.Serial, err)
+	return changed, err
 }

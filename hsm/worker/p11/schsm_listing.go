@@ -1,7 +1,7 @@
 // This file corrects the list of a SmartCard-HSM's keys with facts that OpenSC does not show, and that the worker reads from the
 // card itself (schsm_card.go).
 
-package worker
+package p11
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 	"github.com/keyferry/keyferry/internal/schsm"
 )
 
-// correct sets which keys are extractable, and moves the card's own device key from Keys to DeviceKeys. o must have all keys of
+// Correct sets which keys are extractable, and moves the card's own device key from Keys to DeviceKeys. o must have all keys of
 // the card.
-func (c *smartCard) correct(o *hsm.Objects) error {
+func (c *SmartCard) Correct(o *hsm.Objects) error {
 	if err := c.setExtractable(o.Keys); err != nil {
 		return err
 	}

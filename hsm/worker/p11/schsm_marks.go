@@ -2,7 +2,7 @@
 // whatever CKA_EXTRACTABLE says. So each key that Keyferry must not copy gets a mark, a short hash, in a file on the card. There
 // it outlasts the node.
 
-package worker
+package p11
 
 import (
 	"bytes"
@@ -26,7 +26,7 @@ func markOf(name []byte) []byte {
 
 // setExtractable sets Extractable of listed keys from the marks, and from whether the card has a DKEK. It also sets Sensitive: no
 // key can be read in plaintext, whatever OpenSC shows.
-func (c *smartCard) setExtractable(keys []hsm.Key) error {
+func (c *SmartCard) setExtractable(keys []hsm.Key) error {
 	return c.do(func() error {
 		dkek, err1 := c.DKEK()
 		marks, err2 := c.Read(marksFile)
@@ -41,7 +41,7 @@ func (c *smartCard) setExtractable(keys []hsm.Key) error {
 
 // mark writes the mark for name, which is a public key or an ID. That replaces the mark for earlier if there is one. If name is
 // nil, it only erases the mark for earlier.
-func (c *smartCard) mark(earlier, name []byte) error {
+func (c *SmartCard) mark(earlier, name []byte) error {
 	return c.do(func() error {
 		taken, err1 := c.Read(marksDescription)
 		marks, err2 := c.Read(marksFile)
@@ -68,9 +68,9 @@ func (c *smartCard) mark(earlier, name []byte) error {
 	})
 }
 
-// generate calls create to have the module generate a key. A key that must not be extractable is marked first, by its ID, so that
+// Generate calls create to have the module generate a key. A key that must not be extractable is marked first, by its ID, so that
 // no crash leaves it unmarked.
-func (c *smartCard) generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key, error)) (hsm.Key, error) {
+func (c *SmartCard) Generate(spec hsm.KeySpec, create func(hsm.KeySpec) (hsm.Key, error)) (hsm.Key, error) {
 	if len(spec.ID) == 0 { // OpenSC would choose one
 		spec.ID = []byte(rand.Text())
 	}

@@ -2,7 +2,7 @@
 // the excess with the same errors as real failures (hsm.Profile.Throttles). So a call is repeated only where that cannot do harm.
 // Logins, signatures and calls that create keys are never repeated here.
 
-package worker
+package p11
 
 import (
 	"bytes"
@@ -39,7 +39,7 @@ type throttle struct {
 
 // mayBeThrottled reports whether an error is one by which the module refuses calls that come too fast.
 func (t *throttles) mayBeThrottled(err error) bool {
-	return t.on && returned(err, pkcs11.CKR_FUNCTION_FAILED, pkcs11.CKR_DEVICE_ERROR)
+	return t.on && Returned(err, pkcs11.CKR_FUNCTION_FAILED, pkcs11.CKR_DEVICE_ERROR)
 }
 
 // call runs f, and repeats it while it may have been throttled. f must be idempotent.
@@ -73,14 +73,14 @@ func (t *throttles) repeat(function *throttle, err error, again func() error) er
 }
 
 // FindObjectsInit calls C_FindObjectsInit, and repeats it if it is throttled.
-func (l *library) FindObjectsInit(s pkcs11.SessionHandle, template attributes) error {
-	t := &l.direct.throttles
+func (l *Library) FindObjectsInit(s pkcs11.SessionHandle, template Attributes) error {
+	t := &l.Direct.throttles
 	return t.call(&t.search, func() error { return l.Ctx.FindObjectsInit(s, template) })
 }
 
 // GetAttributeValue reads attributes of any size, and repeats that if it is throttled.
-func (l *library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) (values attributes, err error) {
-	t := &l.direct.throttles
+func (l *Library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a Attributes) (values Attributes, err error) {
+	t := &l.Direct.throttles
 	err = t.call(&t.read, func() (err error) {
 		values, err = l.Ctx.GetAttributeValue(s, h, a)
 		return err
@@ -89,46 +89,46 @@ func (l *library) GetAttributeValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandl
 }
 
 // setAttributes calls C_SetAttributeValue, and repeats it if it is throttled.
-func (l *library) setAttributes(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a attributes) error {
-	t := &l.direct.throttles
+func (l *Library) setAttributes(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, a Attributes) error {
+	t := &l.Direct.throttles
 	return t.call(&t.change, func() error { return l.Ctx.SetAttributeValue(s, h, a) })
 }
 
 // destroyObject calls C_DestroyObject. A call that fails may still have destroyed the object, and another object may then get its
 // handle. So it is repeated only while the handle shows the same class, ID and label.
-func (l *library) destroyObject(s pkcs11.SessionHandle, o createdObject) error {
-	if inFile(o.handle) {
-		return l.direct.files.destroy(o.handle)
+func (l *Library) destroyObject(s pkcs11.SessionHandle, o CreatedObject) error {
+	if InFile(o.Handle) {
+		return l.Direct.files.destroy(o.Handle)
 	}
 
-	t := &l.direct.throttles
-	if t.on && o.names == nil {
-		o.names, _ = l.namesOf(s, o.handle) // if this fails, the call is not repeated
+	t := &l.Direct.throttles
+	if t.on && o.Names == nil {
+		o.Names, _ = l.NamesOf(s, o.Handle) // if this fails, the call is not repeated
 	}
 
-	err := l.Ctx.DestroyObject(s, o.handle)
-	if o.names == nil {
+	err := l.Ctx.DestroyObject(s, o.Handle)
+	if o.Names == nil {
 		return err
 	}
 
 	return t.repeat(&t.destroy, err, func() error {
-		there, err := l.exists(s, o)
+		there, err := l.Exists(s, o)
 		if !there {
 			return err
 		}
-		return l.Ctx.DestroyObject(s, o.handle)
+		return l.Ctx.DestroyObject(s, o.Handle)
 	})
 }
 
 // createObject calls C_CreateObject. A call that fails may still have created the object. So it is repeated only for a certificate,
 // which can be compared, and only after a search has shown that the token lacks it.
-func (l *library) createObject(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
+func (l *Library) createObject(s pkcs11.SessionHandle, a Attributes) (pkcs11.ObjectHandle, error) {
 	h, refused := l.Ctx.CreateObject(s, a)
-	if numberIn(a, pkcs11.CKA_CLASS) != pkcs11.CKO_CERTIFICATE {
+	if NumberIn(a, pkcs11.CKA_CLASS) != pkcs11.CKO_CERTIFICATE {
 		return h, refused
 	}
 
-	t := &l.direct.throttles
+	t := &l.Direct.throttles
 	mayExist := false
 	err := t.repeat(&t.create, refused, func() (err error) {
 		mayExist = !l.lacksCertificate(s, a)
@@ -146,15 +146,15 @@ func (l *library) createObject(s pkcs11.SessionHandle, a attributes) (pkcs11.Obj
 }
 
 // lacksCertificate reports whether the token certainly has no certificate with the ID and value of a template.
-func (l *library) lacksCertificate(s pkcs11.SessionHandle, a attributes) bool {
-	found, err := l.search(s, only(a, pkcs11.CKA_CLASS, pkcs11.CKA_ID))
+func (l *Library) lacksCertificate(s pkcs11.SessionHandle, a Attributes) bool {
+	found, err := l.Search(s, Only(a, pkcs11.CKA_CLASS, pkcs11.CKA_ID))
 	if err != nil {
 		return false
 	}
 	for _, h := range found {
-		got, err := l.direct.attributes(s, h, []uint{pkcs11.CKA_VALUE})
+		got, err := l.Direct.Attributes(s, h, []uint{pkcs11.CKA_VALUE})
 		value := got[pkcs11.CKA_VALUE]
-		if err != nil || len(value) == 0 || bytes.Equal(value, valueIn(a, pkcs11.CKA_VALUE)) {
+		if err != nil || len(value) == 0 || bytes.Equal(value, ValueIn(a, pkcs11.CKA_VALUE)) {
 			return false
 		}
 	}

@@ -1,8 +1,8 @@
 // This file has the steps of the self-test (selftest.go) that copy keys. The token exchanges test keys with a peer in software
-// (selftest_peer.go), through the functions of real exports and imports. "Send" is the direction from the token to the peer, and
-// "receive" the other. doc.go explains schemes, package keys and transport keys.
+// (transfer/peer.go), through the functions of real exports and imports. "Send" is the direction from the token to the peer, and
+// "receive" the other. ../doc.go explains schemes, package keys and transport keys.
 
-package worker
+package selftest
 
 import (
 	"bytes"
@@ -11,6 +11,10 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
+	"github.com/keyferry/keyferry/hsm/worker/transfer"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
@@ -32,7 +36,7 @@ func (t *selfTest) testKind(spec hsm.KeySpec, out, in route) hsm.Ability {
 	}
 
 	result := ability("export and import "+spec.Kind(), sendErr, receiveErr)
-	result.BackupNote = noteOf(backupErr)
+	result.BackupNote = p11.NoteOf(backupErr)
 	if result.OK && backupErr != nil {
 		result.Note = "keys can be copied, but not backed up: " + result.BackupNote
 	}
@@ -64,11 +68,11 @@ func (t *selfTest) receiveOwn(scheme string, spec hsm.KeySpec, own plainKey) err
 
 // adviceOnce returns the profile's advice for an error, or "". Only the first result of a self-test that has any advice gets it.
 func (t *selfTest) adviceOnce(err error) string {
-	e, failed := failure("", err).(*hsm.Error)
+	e, failed := p11.Failure("", err).(*hsm.Error)
 	if !failed || t.advised {
 		return ""
 	}
-	advice := t.w.profile.Advice(e.RV)
+	advice := t.w.Profile.Advice(e.RV)
 	t.advised = advice != ""
 	return advice
 }
@@ -82,10 +86,10 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		return own, nil, nil
 	}
 
-	sendErr = t.step(func(tr *transfer) (err error) {
+	sendErr = t.step(func(tr *transfer.Transfer) (err error) {
 		created := false
 		create := func() (hsm.Key, error) {
-			key, err := t.create(tr.session, spec, true)
+			key, err := t.create(tr.Session, spec, true)
 			created = err == nil
 			return key, err
 		}
@@ -100,9 +104,9 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		case wrapped.Blob == nil: // the token cannot wrap the key
 			backupErr = err
 		case wrapped.Head == nil: // it is under the export's package key, unlike with hsm.SchemeWhole
-			backupErr = t.w.checkForBackup(tr, wrapped)
+			backupErr = checkForBackup(t.w, tr, wrapped)
 		}
-		if isTransient(backupErr) {
+		if p11.IsTransient(backupErr) {
 			return backupErr
 		}
 		return err
@@ -119,15 +123,15 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 // token that stores no test keys: the results for its keys are valid all the same.
 func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
 	onToken := func(f func(pkcs11.SessionHandle) error) error {
-		return t.step(func(tr *transfer) error {
-			return t.w.withWriteLock(func() error { return f(tr.session) })
+		return t.step(func(tr *transfer.Transfer) error {
+			return t.w.WithWriteLock(func() error { return f(tr.Session) })
 		})
 	}
 
 	var full bool
 	err := onToken(func(s pkcs11.SessionHandle) error {
-		err := t.w.lib.tryCertificate(s)
-		full = carrier.Type == "" && returned(err, pkcs11.CKR_DEVICE_MEMORY)
+		err := t.w.Lib.TryCertificate(s)
+		full = carrier.Type == "" && p11.Returned(err, pkcs11.CKR_DEVICE_MEMORY)
 		if full {
 			return nil
 		}
@@ -137,21 +141,21 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability
 		return nil
 	}
 
-	if refusesPermanently(err) && t.w.lib.mayUseCertificateFiles() {
-		return []hsm.Ability{{Name: hsm.HoldCertificates, Note: noteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}}
+	if p11.RefusesPermanently(err) && t.w.Lib.MayUseCertificateFiles() {
+		return []hsm.Ability{{Name: hsm.HoldCertificates, Note: p11.NoteOf(err) + ". Keyferry keeps them instead, so applications of the HSM do not find them"}}
 	}
 	if err == nil && carrier.Type != "" {
 		err = t.receiveNew(in.scheme, carrier, withCertificate)
 	}
 	if err == nil {
-		err = onToken(t.w.lib.moveCertificates)
+		err = onToken(t.w.Lib.MoveCertificates)
 	}
 	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
 }
 
 // checkForBackup unwraps and verifies a key that an export has just wrapped, as each backup does.
-func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
-	tried, err := w.tryKeys(tr, hsm.UnwrapArgs{Challenge: challenge(), Keys: []hsm.Incoming{k}})
+func checkForBackup(w *tokens.Worker, tr *transfer.Transfer, k hsm.Incoming) error {
+	tried, err := transfer.TryKeys(w, tr, hsm.UnwrapArgs{Challenge: p11.Challenge(), Keys: []hsm.Incoming{k}})
 	if err == nil && tried.Keys[0].Err != nil {
 		return tried.Keys[0].Err
 	}
@@ -161,19 +165,19 @@ func (w *worker) checkForBackup(tr *transfer, k hsm.Incoming) error {
 // create creates a token key as the command "keys create" does, and returns it as it is listed. The key has a temporary ID and
 // label, and is destroyed with the session.
 func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable bool) (k hsm.Key, err error) {
-	spec.ID = t.w.lib.rehearsalID(s)
+	spec.ID = t.w.Lib.RehearsalID(s)
 	spec.Label = hsm.Temporary
 	spec.Extractable = extractable
-	writer := t.writerOf(callGeneratePair, pkcs11.CKO_PRIVATE_KEY)
+	writer := t.writerOf(p11.CallGeneratePair, pkcs11.CKO_PRIVATE_KEY)
 	if spec.Secret() {
 		writer = t.writerOf("C_GenerateKey", pkcs11.CKO_SECRET_KEY)
 	}
-	if _, err := writer.generateOnToken(s, spec, ""); err != nil {
+	if _, err := keymgmt.GenerateOnToken(writer, s, spec, ""); err != nil {
 		return k, err
 	}
 
-	err = t.w.lib.retryPartialRead(func() error {
-		found, err := t.w.findByName(t.serial, spec.ID)
+	err = t.w.Lib.RetryPartialRead(func() error {
+		found, err := transfer.FindByName(t.w, t.serial, spec.ID)
 		if err != nil {
 			return err
 		}
@@ -187,7 +191,7 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 		if extractable && (k.Templates || k.AlwaysAuth) {
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "it gives a new key a template or CKA_ALWAYS_AUTHENTICATE, and such keys are not copied"}
 		}
-		return compareListed(found, hsm.Incoming{Key: hsm.Key{Label: spec.Label, Usage: spec.Usage, Extractable: extractable}})
+		return transfer.CompareListed(found, hsm.Incoming{Key: hsm.Key{Label: spec.Label, Usage: spec.Usage, Extractable: extractable}})
 	})
 
 	return k, err
@@ -198,8 +202,8 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 	spec.Label = hsm.Temporary
 	spec.Extractable = true
-	return t.step(func(tr *transfer) error {
-		create := func() (hsm.Key, error) { return t.generateTemporary(tr.session, spec) }
+	return t.step(func(tr *transfer.Transfer) error {
+		create := func() (hsm.Key, error) { return t.generateTemporary(tr.Session, spec) }
 		_, _, err := t.send(tr, scheme, create)
 		return err
 	})
@@ -208,18 +212,18 @@ func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 // generateTemporary generates a key, in the session if the token can do that. The result has only its Ref.
 func (t *selfTest) generateTemporary(s pkcs11.SessionHandle, spec hsm.KeySpec) (k hsm.Key, err error) {
 	generate := func(token bool) error {
-		_, h, err := t.w.generateIn(s, spec, token)
-		k.Ref = t.w.ref(h)
+		_, h, err := t.w.GenerateIn(s, spec, token)
+		k.Ref = t.w.Ref(h)
 		return err
 	}
-	err = t.w.withCreateLock(func() error { return createTemporary(generate) })
+	err = t.w.WithCreateLock(func() error { return transfer.CreateTemporary(generate) })
 	return k, err
 }
 
 // send exports the key that create returns. The peer unwraps it, and compares it with the public key or check value that the token
 // has shown. It returns the key in plaintext and wrapped. create is called last, because it can be slow.
-func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, error)) (plain plainKey, k hsm.Incoming, err error) {
-	to, packageKey, err := t.w.exportToPeer(tr, scheme)
+func (t *selfTest) send(tr *transfer.Transfer, scheme string, create func() (hsm.Key, error)) (plain plainKey, k hsm.Incoming, err error) {
+	to, packageKey, err := transfer.ExportToPeer(t.w, tr, scheme)
 	if err := cmp.Or(err, t.checkStop()); err != nil {
 		return plain, k, err
 	}
@@ -228,7 +232,7 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 		return plain, k, err
 	}
 
-	wrapped := t.w.wrapKeys(tr, []hsm.Ref{k.Ref})[0]
+	wrapped := transfer.WrapKeys(t.w, tr, []hsm.Ref{k.Ref})[0]
 	if wrapped.Err != nil {
 		return plain, k, wrapped.Err
 	}
@@ -236,7 +240,7 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 	k.Blob = wrapped.Blob
 
 	if scheme == hsm.SchemeWhole { // the key comes with its own package key
-		packageKey, err = to.unwrapPackageKey(nil, k.Head)
+		packageKey, err = to.UnwrapPackageKey(nil, k.Head)
 		if err != nil {
 			return plain, k, err
 		}
@@ -251,40 +255,20 @@ func (t *selfTest) send(tr *transfer, scheme string, create func() (hsm.Key, err
 func verifySent(plain *plainKey, listed hsm.Key) error {
 	switch {
 	case plain.value == nil:
-		return wrongAnswer("C_WrapKey", "wrapping by RFC 5649")
+		return transfer.WrongAnswer("C_WrapKey", "wrapping by RFC 5649")
 	case listed.Class == "": // a key that only tests a scheme is not listed, so there is nothing to compare
 		return nil
 	case pubkey.IsMLDSA(listed.Type): // it is verified when the token receives it back
 		return nil
 	case listed.Type == hsm.AES && len(listed.Check) != aes.BlockSize:
-		return errNoCMAC()
+		return tokens.ErrNoCMAC()
 	}
 
 	err := plain.identify()
 	if err != nil || !bytes.Equal(plain.Public, listed.Public) || !bytes.Equal(plain.Check, listed.Check) {
-		return wrongAnswer("C_WrapKey", "encoding the key")
+		return transfer.WrongAnswer("C_WrapKey", "encoding the key")
 	}
 	return nil
-}
-
-// exportToPeer begins an export to a new peer, and returns the value of the package key as the peer has unwrapped it. That is nil
-// with hsm.SchemeWhole, where each key has its own.
-func (w *worker) exportToPeer(tr *transfer, scheme string) (to peer, packageKey []byte, err error) {
-	if to, err = newPeer(scheme); err != nil {
-		return to, nil, err
-	}
-
-	var ephemeral, wrapped []byte
-	err = w.withWriteLock(func() (err error) {
-		if ephemeral, err = w.createPackageKey(tr, scheme); err == nil {
-			wrapped, err = w.wrapPackageKey(tr, to.Receiver)
-		}
-		return err
-	})
-	if err == nil && scheme != hsm.SchemeWhole {
-		packageKey, err = to.unwrapPackageKey(ephemeral, wrapped)
-	}
-	return to, packageKey, err
 }
 
 // A transportKey is a key pair on the token for which the peer wraps package keys, or the error of its creation.
@@ -311,7 +295,7 @@ func (t *selfTest) transport(scheme string) transportKey {
 		return known
 	}
 
-	spec := hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseUnwrap}
+	spec := hsm.KeySpec{Type: pubkey.RSA, Bits: transfer.TestBits, Usage: hsm.UseUnwrap}
 	if scheme == hsm.Scheme {
 		spec = hsm.KeySpec{Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseDerive}
 	}
@@ -354,11 +338,11 @@ func (t *selfTest) receiveNew(scheme string, spec hsm.KeySpec, companions compan
 	return t.receive(stepID{"receive new", scheme, spec.Kind(), companions}, k, spec.Usage)
 }
 
-// receive wraps a key in software, and rehearses its import with the usages u (import_rehearsal.go).
+// receive wraps a key in software, and rehearses its import with the usages u (transfer/import_rehearsal.go).
 func (t *selfTest) receive(id stepID, plain plainKey, u hsm.Usage) error {
 	scheme := id.scheme
 	companions := id.companions
-	return t.stepUnlessPassed(id, func(tr *transfer) error {
+	return t.stepUnlessPassed(id, func(tr *transfer.Transfer) error {
 		to := t.transport(scheme)
 		if err := cmp.Or(to.err, t.checkStop()); err != nil {
 			return err
@@ -374,24 +358,24 @@ func (t *selfTest) receive(id stepID, plain plainKey, u hsm.Usage) error {
 		k.Extractable = true
 		if companions != bareKey && k.Class == hsm.PrivateKey {
 			k.PublicObject = true
-			k.PublicUsage = publicUsageFor(u)
+			k.PublicUsage = tokens.PublicUsageFor(u)
 		}
 		if companions == withCertificate {
 			k.Certificates = make([]hsm.Certificate, 1) // a placeholder, which the rehearsal replaces by a test certificate
 		}
 
 		// The test of hsm.SchemeRSA itself must not pass by falling back to CKM_RSA_AES_KEY_WRAP.
-		tr.inTwoSteps = scheme == hsm.SchemeRSA && companions == bareKey
-		tr.inOneStep = scheme == hsm.SchemeWhole
+		tr.InTwoSteps = scheme == hsm.SchemeRSA && companions == bareKey
+		tr.InOneStep = scheme == hsm.SchemeWhole
 
 		envelope := hsm.ImportArgs{Scheme: scheme, Ephemeral: carried.Ephemeral, PackageKey: carried.PackageKey,
 			Context: hsm.CarriedContext(to.public, carried.Ephemeral, nil)}
-		if err := t.w.withWriteLock(func() error { return t.w.openPackageKey(tr, to.handle, envelope) }); err != nil {
+		if err := t.w.WithWriteLock(func() error { return transfer.OpenPackageKey(t.w, tr, to.handle, envelope) }); err != nil {
 			return err
 		}
-		if err := cmp.Or(t.w.openOwnPackageKey(tr, k), t.checkStop()); err != nil {
+		if err := cmp.Or(transfer.OpenOwnPackageKey(t.w, tr, k), t.checkStop()); err != nil {
 			return err
 		}
-		return t.writerOf(callUnwrap, classOf(k.Class)).rehearse(tr, k, challenge())
+		return transfer.Rehearse(t.writerOf(p11.CallUnwrap, p11.ClassOf(k.Class)), tr, k, p11.Challenge())
 	})
 }

@@ -3,7 +3,7 @@
 // lane counts for nothing, because the other lanes may have caused it: that step runs again, alone. So the result is that of a
 // sequential test.
 
-package worker
+package selftest
 
 import (
 	"cmp"
@@ -12,6 +12,9 @@ import (
 	"sync/atomic"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
+	"github.com/keyferry/keyferry/hsm/worker/transfer"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
@@ -48,11 +51,11 @@ func (t *selfTest) notePassed(id stepID, sent plainKey) {
 	t.ahead.mu.Lock()
 	defer t.ahead.mu.Unlock()
 	t.ahead.keys[id] = sent
-	t.count.done.Add(1)
+	t.count.Done.Add(1)
 }
 
 // stepUnlessPassed is step for one that may have run ahead.
-func (t *selfTest) stepUnlessPassed(id stepID, test func(*transfer) error) error {
+func (t *selfTest) stepUnlessPassed(id stepID, test func(*transfer.Transfer) error) error {
 	if _, passed := t.passedAhead(id); passed {
 		return nil
 	}
@@ -64,7 +67,7 @@ func (t *selfTest) stepUnlessPassed(id stepID, test func(*transfer) error) error
 	return err
 }
 
-func (t *selfTest) isLane() bool { return t.w.sharesLock }
+func (t *selfTest) isLane() bool { return t.w.SharesLock }
 
 // A chain is some steps that run ahead in one lane, one after the other.
 type chain func(lane *selfTest)
@@ -102,19 +105,19 @@ func chainsAhead(kinds []hsm.KeySpec, out route, in string, otherSchemes []strin
 // runAhead runs chains in lanes, if the token allows that. It begins no more of them once the token has run out of room or
 // sessions, or has kept a key.
 func (t *selfTest) runAhead(chains []chain) {
-	if cmp.Or(t.aborted, t.leftoverErr) != nil || !t.w.mayTestInParallel() {
+	if cmp.Or(t.aborted, t.leftoverErr) != nil || !mayTestInParallel(t.w) {
 		return
 	}
 
-	t.w.tests.lanes.Lock()
-	defer t.w.tests.lanes.Unlock()
-	lanes := make([]selfTest, t.w.freeLanes(t.serial, len(chains)))
+	t.w.Tests.Lanes.Lock()
+	defer t.w.Tests.Lanes.Unlock()
+	lanes := make([]selfTest, freeLanes(t.w, t.serial, len(chains)))
 	if len(lanes) < 2 {
 		return
 	}
 
 	sharing := *t.w
-	sharing.sharesLock = true
+	sharing.SharesLock = true
 
 	var started atomic.Int64
 	var halted atomic.Bool
@@ -126,7 +129,7 @@ func (t *selfTest) runAhead(chains []chain) {
 		running.Go(func() {
 			for next := started.Add(1); int(next) <= len(chains) && !halted.Load(); next = started.Add(1) {
 				chains[next-1](lane)
-				if cmp.Or(lane.aborted, lane.leftoverErr) != nil || !t.w.mayTestInParallel() {
+				if cmp.Or(lane.aborted, lane.leftoverErr) != nil || !mayTestInParallel(t.w) {
 					halted.Store(true)
 				}
 			}
@@ -142,32 +145,20 @@ func (t *selfTest) runAhead(chains []chain) {
 // mayTestInParallel reports whether test keys may be created while listings and other lanes run. The module must have shown that it
 // creates them as asked, or a listing could take one for a real key. A device that throttles refuses fast calls with the errors of
 // real failures, from which the worker would learn limits that it does not have.
-func (w *worker) mayTestInParallel() bool {
-	if !w.profile.Networked || w.profile.Throttles {
+func mayTestInParallel(w *tokens.Worker) bool {
+	if !w.Profile.Networked || w.Profile.Throttles {
 		return false
 	}
 
-	generated := w.lib.behaviorIn(callKind{callGeneratePair, pkcs11.CKO_PRIVATE_KEY, false})
-	unwrapped := w.lib.behaviorIn(callKind{callUnwrap, pkcs11.CKO_PRIVATE_KEY, false})
-	return generated.known && unwrapped.known && !w.lib.hasDeviated() && w.lib.importsAsAsked() && !w.lib.storesSessionObjects()
-}
-
-// hasDeviated reports whether any new object had to be corrected.
-func (l *library) hasDeviated() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, b := range l.behaviors {
-		if b.deviates {
-			return true
-		}
-	}
-	return false
+	generated := w.Lib.BehaviorIn(p11.CallKind{Call: p11.CallGeneratePair, Class: pkcs11.CKO_PRIVATE_KEY, Token: false})
+	unwrapped := w.Lib.BehaviorIn(p11.CallKind{Call: p11.CallUnwrap, Class: pkcs11.CKO_PRIVATE_KEY, Token: false})
+	return generated.Known && unwrapped.Known && !w.Lib.HasDeviated() && w.Lib.ImportsAsAsked() && !w.Lib.StoresSessionObjects()
 }
 
 // writerOf returns the worker with which a step stores a key by a call. Until the module has shown how it stores such keys, that
 // excludes all other calls, even in a lane.
-func (t *selfTest) writerOf(call string, class uint) *worker {
-	if t.w.lib.behaviorIn(callKind{call, class, true}).known {
+func (t *selfTest) writerOf(call string, class uint) *tokens.Worker {
+	if t.w.Lib.BehaviorIn(p11.CallKind{Call: call, Class: class, Token: true}).Known {
 		return t.w
 	}
 	return t.exclusive
@@ -175,30 +166,30 @@ func (t *selfTest) writerOf(call string, class uint) *worker {
 
 // freeLanes returns for how many lanes a token has sessions, up to most. Few devices say how many are free, so it opens them for a
 // moment, while no other call of this worker needs one.
-func (w *worker) freeLanes(serial string, most int) int {
-	token := w.openTokenBySerial(serial)
+func freeLanes(w *tokens.Worker, serial string, most int) int {
+	token := w.OpenTokenBySerial(serial)
 	if token == nil {
 		return 0
 	}
-	wanted := sessionsPerLane * min(most, w.profile.Lanes())
-	if token.pool.limit > 0 {
-		wanted = min(wanted, token.pool.limit)
+	wanted := sessionsPerLane * min(most, w.Profile.Lanes())
+	if token.Pool.Limit > 0 {
+		wanted = min(wanted, token.Pool.Limit)
 	}
 
 	var free atomic.Int64
-	w.withWriteLock(func() error {
+	w.WithWriteLock(func() error {
 		var opening, closing sync.WaitGroup
 		opening.Add(wanted)
 		for range wanted {
 			closing.Go(func() {
-				s, err := w.lib.OpenSession(token.slot, readWrite)
+				s, err := w.Lib.OpenSession(token.Slot, tokens.ReadWrite)
 				opening.Done()
 				if err != nil {
 					return
 				}
 				free.Add(1)
 				opening.Wait()
-				w.lib.CloseSession(s)
+				w.Lib.CloseSession(s)
 			})
 		}
 		closing.Wait()

@@ -1,37 +1,34 @@
 // This file asks a module what it can do, without changing a token: its functions and mechanisms, and the kinds of key pairs that
 // it can generate. The self-test (selftest.go) finds out what really works.
 
-package worker
+package selftest
 
 import (
 	"slices"
 	"strings"
 
-	"github.com/miekg/pkcs11"
-
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
+	"github.com/miekg/pkcs11"
 )
 
-// probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.
-func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
-	w.mu.Lock()
-	busy := len(w.open) > 0
-	w.mu.Unlock()
-
-	if busy {
+// Probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.
+func Probe(w *tokens.Worker, _ hsm.Empty) (hsm.ProbeReply, error) {
+	if w.HasOpenTokens() {
 		return hsm.ProbeReply{}, &hsm.Error{Code: hsm.Internal, Detail: "a module is probed before a token is open"}
 	}
 
 	reply := hsm.ProbeReply{Mechanisms: map[uint][]uint{}}
-	err := w.withWriteLock(func() (err error) {
-		if reply.Info, err = w.describe(); err != nil {
+	err := w.WithWriteLock(func() (err error) {
+		if reply.Info, err = w.Describe(); err != nil {
 			return err
 		}
 
-		reply.Missing = w.direct.missing()
+		reply.Missing = w.Direct.Missing()
 		for _, t := range reply.Info.Tokens {
-			list, err := w.lib.GetMechanismList(t.SlotID)
+			list, err := w.Lib.GetMechanismList(t.SlotID)
 			if err != nil {
 				continue // the token is gone, or reports nothing before it is initialized
 			}
@@ -43,7 +40,7 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 		return nil
 	})
 
-	return reply, failure("module", err)
+	return reply, p11.Failure("module", err)
 }
 
 // offeredKeys lists the kinds of key pairs that users can choose. size is compared with the range in CK_MECHANISM_INFO; it is 0
@@ -62,39 +59,39 @@ var offeredKeys = []struct {
 	{512, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP512r1"}}, {512, hsm.KeySpec{Type: pubkey.EC, Curve: "brainpoolP512t1"}},
 }
 
-// creates asks the module which key pairs it can create on a token.
-func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
+// Creates asks the module which key pairs it can create on a token.
+func Creates(w *tokens.Worker, a hsm.TokenArgs) (hsm.CreatesReply, error) {
 	var reply hsm.CreatesReply
-	err := w.withSpareSession(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
-		return w.withReadLock(func() error {
-			list, err := w.lib.GetMechanismList(t.slot)
+	err := w.WithSpareSession(a.Serial, func(t *tokens.OpenToken, _ pkcs11.SessionHandle) error {
+		return w.WithReadLock(func() error {
+			list, err := w.Lib.GetMechanismList(t.Slot)
 			if err != nil {
 				return err
 			}
 
-			token, err := w.tokenInfo(t.slot)
+			token, err := w.TokenInfo(t.Slot)
 			if err != nil {
 				return err
 			}
 
 			var dkek []hsm.FoundKey
-			if card := w.lib.cardIn(t.slot); card != nil {
-				if dkek, err = card.wrappingKeys(); err != nil {
+			if card := w.Lib.CardIn(t.Slot); card != nil {
+				if dkek, err = card.WrappingKeys(); err != nil {
 					return err
 				}
 			}
 
 			sizes := map[uint]pkcs11.MechanismInfo{}
 			for _, one := range offeredKeys {
-				generator, _, _ := shapeOf(one.spec) // this fails for none of offeredKeys
+				generator, _, _ := tokens.ShapeOf(one.spec) // this fails for none of offeredKeys
 				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
-				if i < 0 || !w.deviceCreates(token, one.spec) {
+				if i < 0 || !deviceCreates(w, token, one.spec) {
 					continue
 				}
 
 				info, asked := sizes[generator]
 				if !asked {
-					if info, err = w.mechanismInfo(t.slot, list, i); err != nil {
+					if info, err = w.MechanismInfo(t.Slot, list, i); err != nil {
 						info = pkcs11.MechanismInfo{} // the sizes are unknown
 					}
 					sizes[generator] = info
@@ -103,7 +100,7 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 				if one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
 					continue
 				}
-				one.spec.Extractable = dkek != nil || (!w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards))
+				one.spec.Extractable = dkek != nil || (!w.Profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.Profile.NoEdwards))
 				reply.Kinds = append(reply.Kinds, one.spec)
 			}
 
@@ -111,33 +108,23 @@ func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
 		})
 	})
 
-	return reply, failure("token "+a.Serial, err)
+	return reply, p11.Failure("token "+a.Serial, err)
 }
 
 // deviceCreates reports whether the device really generates a kind of key. Its module may list a mechanism without supporting all
 // curves and sizes.
-func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
-	if spec.Type == pubkey.EC && !strings.HasPrefix(spec.Curve, "P-") && (w.profile.NISTCurves || w.profile.Creation == hsm.InPIVSlot) {
+func deviceCreates(w *tokens.Worker, token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
+	if spec.Type == pubkey.EC && !strings.HasPrefix(spec.Curve, "P-") && (w.Profile.NISTCurves || w.Profile.Creation == hsm.InPIVSlot) {
 		return false
 	}
-	switch w.profile.Creation {
+	switch w.Profile.Creation {
 	case hsm.InPIVSlot:
-		return hsm.PIVCreates(version(token.FirmwareVersion), spec)
+		return hsm.PIVCreates(tokens.VersionText(token.FirmwareVersion), spec)
 	case hsm.InNetHSM:
 		return !strings.HasSuffix(spec.Curve, "t1") // the twisted Brainpool curves
 	case hsm.InCloudKMS:
-		_, found := kmsAlgorithmFor(spec)
+		_, found := tokens.KMSAlgorithmFor(spec)
 		return found
 	}
-	return !w.profile.NoP521 || spec.Curve != "P-521"
-}
-
-// listsMechanism reports whether the token of a session lists a mechanism.
-func (w *worker) listsMechanism(s pkcs11.SessionHandle, mechanism uint) bool {
-	info, err := w.lib.GetSessionInfo(s)
-	if err != nil {
-		return false
-	}
-	list, err := w.lib.GetMechanismList(info.SlotID)
-	return err == nil && slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == mechanism })
+	return !w.Profile.NoP521 || spec.Curve != "P-521"
 }

@@ -1,4 +1,4 @@
-package worker
+package selftest
 
 import (
 	"bytes"
@@ -8,94 +8,97 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
+	"github.com/keyferry/keyferry/hsm/worker/transfer"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
 // A selfTest exchanges keys between a token and a peer in software, by the functions that exchange real ones.
 type selfTest struct {
-	w                *worker
-	exclusive        *worker // the same as w, except in a lane (selftest_parallel.go)
+	w                *tokens.Worker
+	exclusive        *tokens.Worker // the same as w, except in a lane (parallel.go)
 	serial           string
 	stops            uint64               // of the worker when the test began
 	transportSession pkcs11.SessionHandle // has the transport keys
 	transports       *transportKeys
 	ahead            *passedSteps
-	count            *stepCount
+	count            *tokens.StepCount
 	advised          bool // a note has the profile's advice, which the others need not repeat
 
 	leftoverErr error // why a test key has stayed. Each further test would fill the token
 	aborted     error // says nothing about what the token can do
 }
 
-func (w *worker) selfTest(a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
+func Run(w *tokens.Worker, a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
 	reply.Abilities = hsm.Untried()
-	if w.profile.NoOwnKeys { // also while another program has ended the login
+	if w.Profile.NoOwnKeys { // also while another program has ended the login
 		return reply, nil
 	}
 
-	t, end := w.beginTest(a.Serial)
+	t, end := beginTest(w, a.Serial)
 	defer end()
-	err = w.withSession(a.Serial, func(token *openToken, s pkcs11.SessionHandle) error {
+	err = w.WithSession(a.Serial, func(token *tokens.OpenToken, s pkcs11.SessionHandle) error {
 		t.transportSession = s
-		t.leftoverErr = w.sweepTemporary(token, s)
-		w.lib.markTestSession(s)
-		tested := append(t.all(), w.lib.omittedAttributes(s)...)
+		t.leftoverErr = w.SweepTemporary(token, s)
+		w.Lib.MarkTestSession(s)
+		tested := append(t.all(), w.Lib.OmittedAttributes(s)...)
 		t.discard(s)
 		switch {
-		case t.aborted != nil || isTransient(t.leftoverErr):
+		case t.aborted != nil || p11.IsTransient(t.leftoverErr):
 			return cmp.Or(t.aborted, t.leftoverErr)
 		case t.leftoverErr == nil:
 			reply.Abilities = tested
 		default:
 			for i := range reply.Abilities {
-				reply.Abilities[i].Note = leftBehind(t.leftoverErr)
+				reply.Abilities[i].Note = p11.LeftBehind(t.leftoverErr)
 			}
 		}
 		return nil
 	})
-	return reply, failure("token "+a.Serial, err)
+	return reply, p11.Failure("token "+a.Serial, err)
 }
 
 func (t *selfTest) discard(s pkcs11.SessionHandle) {
-	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.withWriteLock(func() error { return t.w.lib.destroyTemporary(s) }))
+	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.WithWriteLock(func() error { return t.w.Lib.DestroyTemporary(s) }))
 }
 
 // step runs a test in a session of its own, and destroys its keys.
-func (t *selfTest) step(test func(*transfer) error) (err error) {
+func (t *selfTest) step(test func(*transfer.Transfer) error) (err error) {
 	if err := cmp.Or(t.checkStop(), t.aborted, t.leftoverErr); err != nil {
 		return err
 	}
 
-	closed := t.w.withSession(t.serial, func(token *openToken, s pkcs11.SessionHandle) error {
-		t.w.lib.markTestSession(s)
-		err = failure("", test(&transfer{serial: t.serial, token: token, session: s}))
+	closed := t.w.WithSession(t.serial, func(token *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		t.w.Lib.MarkTestSession(s)
+		err = p11.Failure("", test(&transfer.Transfer{Serial: t.serial, Token: token, Session: s}))
 		t.discard(s)
-		token.cacheLock.Lock()
-		defer token.cacheLock.Unlock()
-		t.leftoverErr = cmp.Or(t.leftoverErr, t.exclusive.removeLeftovers(token, s, 0))
+		token.CacheLock.Lock()
+		defer token.CacheLock.Unlock()
+		t.leftoverErr = cmp.Or(t.leftoverErr, t.exclusive.RemoveLeftovers(token, s, 0))
 		return nil
 	})
-	if closed != nil || isTransient(err) || hsm.CodeOf(err) == hsm.Internal {
+	if closed != nil || p11.IsTransient(err) || hsm.CodeOf(err) == hsm.Internal {
 		t.aborted = cmp.Or(t.aborted, closed, err)
 	}
 
 	if !t.isLane() { // there, only a step that has passed is done
-		t.count.done.Add(1)
+		t.count.Done.Add(1)
 	}
-	t.w.extendDeadlines()
+	t.w.ExtendDeadlines()
 	return cmp.Or(closed, err)
 }
 
 func ability(name string, sent, received error) hsm.Ability {
-	a := hsm.Ability{Name: name, OK: sent == nil && received == nil, Note: noteOf(cmp.Or(sent, received))}
+	a := hsm.Ability{Name: name, OK: sent == nil && received == nil, Note: p11.NoteOf(cmp.Or(sent, received))}
 	switch {
 	case sent == nil && received != nil:
 		a.Only = hsm.OnlySend
 	case sent != nil && received == nil:
 		a.Only = hsm.OnlyReceive
-	case noteOf(received) != a.Note:
-		a.ReceiveNote = noteOf(received)
+	case p11.NoteOf(received) != a.Note:
+		a.ReceiveNote = p11.NoteOf(received)
 	}
 	return a
 }
@@ -103,7 +106,7 @@ func ability(name string, sent, received error) hsm.Ability {
 // The kinds of keys that are tested, with the usages that "keys create" can give them.
 var (
 	testEC    = hsm.KeySpec{Type: pubkey.EC, Curve: "P-256", Usage: hsm.UseSign}
-	testRSA   = hsm.KeySpec{Type: pubkey.RSA, Bits: testBits, Usage: hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap}
+	testRSA   = hsm.KeySpec{Type: pubkey.RSA, Bits: transfer.TestBits, Usage: hsm.UseSign | hsm.UseDecrypt | hsm.UseUnwrap}
 	testAES   = hsm.KeySpec{Type: hsm.AES, Bits: 256, Usage: hsm.UseSign}
 	testHMAC  = hsm.KeySpec{Type: hsm.Generic, Bits: 256, Usage: hsm.UseSign}
 	testKinds = []hsm.KeySpec{testEC, {Type: pubkey.EC, Curve: "P-384", Usage: hsm.UseSign}, {Type: pubkey.EC, Curve: "P-521", Usage: hsm.UseSign},
@@ -114,12 +117,12 @@ var schemeTests = map[string]string{hsm.Scheme: hsm.AgreeInside, hsm.SchemeRSA: 
 
 func (t *selfTest) all() (tested []hsm.Ability) {
 	w := t.w
-	schemes := w.schemesToTest(t.transportSession)
-	kinds := w.kindsToTest(t.transportSession)
-	t.count.total.Store(int64(countSteps(schemes, kinds)))
+	schemes := schemesToTest(w, t.transportSession)
+	kinds := kindsToTest(w, t.transportSession)
+	t.count.Total.Store(int64(countSteps(schemes, kinds)))
 
-	err := t.step(func(tr *transfer) error {
-		return w.withWriteLock(func() error { return w.testKWP(tr.session, w.kwp(tr.session)) })
+	err := t.step(func(tr *transfer.Transfer) error {
+		return w.WithWriteLock(func() error { return w.TestKWP(tr.Session, w.KWP(tr.Session)) })
 	})
 	tested = append(tested, ability("wrap by RFC 5649", err, err))
 
@@ -156,16 +159,16 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 	return append(tested, ability(hsm.KeepDomain, err, err))
 }
 
-func (w *worker) schemesToTest(s pkcs11.SessionHandle) []string {
-	return slices.DeleteFunc(hsm.Schemes(), func(scheme string) bool { return scheme == hsm.SchemeWhole && !w.hasRSAAESWrap(s) })
+func schemesToTest(w *tokens.Worker, s pkcs11.SessionHandle) []string {
+	return slices.DeleteFunc(hsm.Schemes(), func(scheme string) bool { return scheme == hsm.SchemeWhole && !w.HasRSAAESWrap(s) })
 }
 
-func (w *worker) kindsToTest(s pkcs11.SessionHandle) []hsm.KeySpec {
+func kindsToTest(w *tokens.Worker, s pkcs11.SessionHandle) []hsm.KeySpec {
 	kinds := slices.Clone(testKinds)
-	if w.listsMechanism(s, pkcs11.CKM_GENERIC_SECRET_KEY_GEN) && !w.profile.Terse {
+	if w.ListsMechanism(s, pkcs11.CKM_GENERIC_SECRET_KEY_GEN) && !w.Profile.Terse {
 		kinds = append(kinds, testHMAC)
 	}
-	if w.listsMechanism(s, mechMLDSA) {
+	if w.ListsMechanism(s, p11.MechMLDSA) {
 		for _, typ := range pubkey.MLDSATypes() {
 			kinds = append(kinds, hsm.KeySpec{Type: typ, Usage: hsm.UseSign})
 		}
@@ -187,11 +190,11 @@ func countSteps(schemes []string, kinds []hsm.KeySpec) int {
 
 // testDomain tests whether the token could be in a key domain. opens has the schemes by which it receives keys.
 func (t *selfTest) testDomain(opens []string) error {
-	return t.step(func(tr *transfer) error {
-		if err := t.w.lib.checkConfinement(tr.session); err != nil {
+	return t.step(func(tr *transfer.Transfer) error {
+		if err := t.w.Lib.CheckConfinement(tr.Session); err != nil {
 			return err
 		}
-		err := t.w.testDomain(tr.session, t.checkStop)
+		err := transfer.TestDomain(t.w, tr.Session, t.checkStop)
 		if err == nil && !slices.Contains(opens, hsm.Scheme) {
 			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it keeps keys in, but cannot get a domain key, which is wrapped by ECDH"}
 		}
@@ -229,59 +232,33 @@ func bestOf(schemes []string, errs []error) route {
 		return route{scheme: schemes[i]}
 	}
 	for _, err := range slices.Backward(errs) {
-		if !returned(err, pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_ARGUMENTS_BAD) {
+		if !p11.Returned(err, pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_ARGUMENTS_BAD) {
 			return route{err: err}
 		}
 	}
 	return route{err: errs[0]}
 }
 
-// noteOf says why a test has failed, in the module's words if it has any: no key was on its way here.
-func noteOf(err error) string {
-	if err == nil {
-		return ""
-	}
-
-	e := failure("", err).(*hsm.Error)
-	var note string
-	switch {
-	case e.RV == 0:
-		note = cmp.Or(e.Detail, err.Error())
-	case e.Call == "":
-		note = nameOf(pkcs11.Error(e.RV))
-	default:
-		note = callError{e.Call, pkcs11.Error(e.RV)}.Error()
-	}
-
-	if e.Attribute != "" {
-		note += ". " + e.Attribute
-	}
-	if e.Code == hsm.Unprotected && e.Advice != "" { // the setting that allows a key domain
-		note += ". " + e.Advice
-	}
-	return note
-}
-
 // testIdentity tests whether the token could hold the identity of a node.
 func (t *selfTest) testIdentity() error {
-	return t.stepUnlessPassed(stepID{action: "identity"}, func(tr *transfer) error { return t.w.useAsIdentity(tr.session) })
+	return t.stepUnlessPassed(stepID{action: "identity"}, func(tr *transfer.Transfer) error { return useAsIdentity(t.w, tr.Session) })
 }
 
 // useAsIdentity signs, and gives a raw ECDH secret to the daemon, as the keys of a node do.
-func (w *worker) useAsIdentity(s pkcs11.SessionHandle) error {
-	return w.withWriteLock(func() error {
-		public, signer, err := w.generateIn(s, hsm.KeySpec{Type: "EC", Curve: "P-521", Usage: hsm.UseSign}, false)
+func useAsIdentity(w *tokens.Worker, s pkcs11.SessionHandle) error {
+	return w.WithWriteLock(func() error {
+		public, signer, err := w.GenerateIn(s, hsm.KeySpec{Type: "EC", Curve: "P-521", Usage: hsm.UseSign}, false)
 		if err != nil {
 			return err
 		}
-		o, err := w.readPublicKey(s, public)
+		o, err := w.ReadPublicKey(s, public)
 		if err != nil {
 			return err
 		}
-		if _, err := w.alreadyLocked().prove(s, signer, hsm.Key{Public: publicOf(o)}, challenge()); err != nil {
+		if _, err := w.AlreadyLocked().Prove(s, signer, hsm.Key{Public: p11.PublicOf(o)}, p11.Challenge()); err != nil {
 			return err
 		}
-		key, point, err := w.ecPair(s, "P-384", false)
+		key, point, err := transfer.ECPair(w, s, "P-384", false)
 		if err != nil {
 			return err
 		}
@@ -289,13 +266,13 @@ func (w *worker) useAsIdentity(s pkcs11.SessionHandle) error {
 		if err != nil {
 			return err
 		}
-		want, err := agreeInSoftware(other, point)
+		want, err := transfer.AgreeInSoftware(other, point)
 		if err != nil {
 			return err
 		}
-		got, err := w.agreeIn(s, key, other.PublicKey().Bytes())
+		got, err := w.AgreeIn(s, key, other.PublicKey().Bytes())
 		if err == nil && !bytes.Equal(pubkey.Trim(got), pubkey.Trim(want)) {
-			err = wrongAnswer("C_DeriveKey", "ECDH")
+			err = transfer.WrongAnswer("C_DeriveKey", "ECDH")
 		}
 		return err
 	})

@@ -1,86 +1,28 @@
-// This file is the peer of the self-test: a second HSM, simulated with Go's crypto packages, with which the token exchanges keys.
-// That shows whether the token wraps and encodes keys as other HSMs do. The peer sees only keys that were created for the test.
+// This file has the test keys whose values the self-test knows. It exchanges them with the peer (transfer/peer.go), which shows
+// whether the token encodes keys as other HSMs do.
 
-package worker
+package selftest
 
 import (
 	"crypto"
 	"crypto/aes"
 	"crypto/cipher"
-	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/hmac"
 	"crypto/rand"
-	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/x509"
 	"encoding/binary"
 	"errors"
-	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/transfer"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
-
-// peerRSA returns the peer's RSA key. It is generated once, because that takes longer than the rest of the test.
-var peerRSA = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, testBits) })
-
-const testBits = 2048
-
-// A peer is the receiver of an export, with the transport key for one scheme: either ec or rsa.
-type peer struct {
-	hsm.Receiver
-	ec  *ecdh.PrivateKey
-	rsa *rsa.PrivateKey
-}
-
-func newPeer(scheme string) (p peer, err error) {
-	if scheme == hsm.Scheme {
-		if p.ec, err = ecdh.P521().GenerateKey(rand.Reader); err == nil {
-			p.Transport = p.ec.PublicKey().Bytes()
-			p.Context = hsm.CheckContext()
-		}
-	} else if p.rsa, err = peerRSA(); err == nil {
-		p.Transport, err = x509.MarshalPKIXPublicKey(p.rsa.Public())
-	}
-	return p, err
-}
-
-// wrongAnswer returns the error for a token whose result differs from that of the peer.
-func wrongAnswer(call, what string) error {
-	return &hsm.Error{Code: hsm.Unsupported, Call: call, Detail: "the result of " + what + " (" + call + ") differs from that of other HSMs"}
-}
-
-// unwrapPackageKey returns the value of a package key that the token has wrapped for the peer.
-func (p peer) unwrapPackageKey(ephemeral, wrapped []byte) ([]byte, error) {
-	if p.rsa != nil {
-		key, err := rsa.DecryptOAEP(sha256.New(), nil, p.rsa, wrapped, nil)
-		if err != nil || len(key) != 32 {
-			return nil, wrongAnswer("C_WrapKey", "RSA-OAEP")
-		}
-		return key, nil
-	}
-
-	shared, err := agreeInSoftware(p.ec, ephemeral)
-	if err != nil {
-		return nil, err
-	}
-	if key := hsm.UnwrapKWP(hsm.SubKey(shared, p.Context), wrapped); len(key) == 32 {
-		return key, nil
-	}
-	return nil, wrongAnswer("C_DeriveKey", "deriving a key and wrapping with it")
-}
-
-func agreeInSoftware(own *ecdh.PrivateKey, point []byte) ([]byte, error) {
-	other, err := own.Curve().NewPublicKey(point)
-	if err != nil {
-		return nil, wrongAnswer("C_GenerateKeyPair", "creating an EC key")
-	}
-	return own.ECDH(other)
-}
 
 // A plainKey is a test key with its value.
 type plainKey struct {
@@ -144,14 +86,14 @@ func softwareKey(spec hsm.KeySpec) (k plainKey, err error) {
 		k.value = make([]byte, spec.Bits/8)
 		rand.Read(k.value)
 	case pubkey.RSA:
-		key, err = peerRSA()
+		key, err = transfer.PeerRSA()
 	case pubkey.EC:
 		curves := map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
 		key, err = ecdsa.GenerateKey(curves[spec.Curve], rand.Reader)
 	case pubkey.Ed25519:
 		_, key, err = ed25519.GenerateKey(rand.Reader)
 	default:
-		k.value, k.Public, err = softwareMLDSA(spec.Type)
+		k.value, k.Public, err = p11.SoftwareMLDSA(spec.Type)
 		return k, err
 	}
 	if err == nil && k.value == nil {

@@ -1,8 +1,8 @@
 // This file saves on disk those attributes of a key that its module cannot store, and that must reach other nodes unchanged: the
 // subject of the public key object, and on a YubiHSM the key's rules (hsm.Rules). Listings show the saved values as if the token
-// had them. attribute_files_check.go uses the same files for the check values of secret keys.
+// had them. transfer/import_check_value.go uses the same files for the check values of secret keys.
 
-package worker
+package tokens
 
 import (
 	"bytes"
@@ -15,24 +15,25 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/miekg/pkcs11"
 )
 
-// attributeFiles holds the saved attributes for all tokens of a module. Each key has a file, in a folder next to the module's lock
+// AttributeFiles holds the saved attributes for all tokens of a module. Each key has a file, in a folder next to the module's lock
 // file.
-type attributeFiles struct {
+type AttributeFiles struct {
 	dir string // empty if the attributes are only kept in memory
 
 	mu     sync.Mutex
-	byFile map[string]savedAttributes // by file name
+	byFile map[string]SavedAttributes // by file name
 }
 
-// savedAttributes is the content of one file, as JSON.
-type savedAttributes struct {
+// SavedAttributes is the content of one file, as JSON.
+type SavedAttributes struct {
 	// Subject is the true CKA_SUBJECT of the public key, which nodes compare. It applies only while the token shows OnToken instead.
 	Subject, OnToken []byte
-	// Yubico's module shows constantRules for every key. If HasRules is set, Rules and PublicRules say which of them the private
+	// Yubico's module shows ConstantRules for every key. If HasRules is set, Rules and PublicRules say which of them the private
 	// and the public key were really given.
 	HasRules           bool
 	Rules, PublicRules hsm.Rules
@@ -40,17 +41,17 @@ type savedAttributes struct {
 	Check []byte `json:",omitempty"`
 }
 
-const constantRules = hsm.NotCopyable | hsm.NotModifiable
+const ConstantRules = hsm.NotCopyable | hsm.NotModifiable
 
-func openAttributeFiles(prefix string) *attributeFiles {
-	k := &attributeFiles{byFile: map[string]savedAttributes{}}
+func openAttributeFiles(prefix string) *AttributeFiles {
+	k := &AttributeFiles{byFile: map[string]SavedAttributes{}}
 	if prefix == "" {
 		return k
 	}
 	k.dir = prefix + ".attributes"
 	found, _ := os.ReadDir(k.dir) // a key whose file cannot be read is listed as the token shows it
 	for _, f := range found {
-		var p savedAttributes
+		var p SavedAttributes
 		if text, err := os.ReadFile(filepath.Join(k.dir, f.Name())); err == nil && json.Unmarshal(text, &p) == nil {
 			k.byFile[f.Name()] = p
 		}
@@ -62,8 +63,8 @@ func attributeFileName(token string, public []byte) string {
 	return fmt.Sprintf("%x", sha256.Sum256(slices.Concat(public, []byte(token))))
 }
 
-// change lets f modify the saved attributes of a key, and writes them. It removes the file if nothing differs from the token.
-func (k *attributeFiles) change(token string, public []byte, f func(*savedAttributes)) error {
+// Change lets f modify the saved attributes of a key, and writes them. It removes the file if nothing differs from the token.
+func (k *AttributeFiles) Change(token string, public []byte, f func(*SavedAttributes)) error {
 	name := attributeFileName(token, public)
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -91,7 +92,7 @@ func (k *attributeFiles) change(token string, public []byte, f func(*savedAttrib
 }
 
 // addTo puts the saved attributes into listed keys.
-func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
+func (k *AttributeFiles) addTo(token string, keys []hsm.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i := 0; i < len(keys) && len(k.byFile) > 0; i++ {
@@ -102,57 +103,45 @@ func (k *attributeFiles) addTo(token string, keys []hsm.Key) {
 			public.Subject = p.Subject
 		}
 		if p.HasRules {
-			key.Rules, public.Rules = key.Rules&^constantRules|p.Rules, public.Rules&^constantRules|p.PublicRules
+			key.Rules, public.Rules = key.Rules&^ConstantRules|p.Rules, public.Rules&^ConstantRules|p.PublicRules
 		}
 	}
 }
 
-// saveAttributes lets f modify the saved attributes of a key pair on the token of a session. It does nothing for a module that
+// SaveAttributes lets f modify the saved attributes of a key pair on the token of a session. It does nothing for a module that
 // stores all attributes itself.
-func (w *worker) saveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*savedAttributes)) error {
-	if w.profile.Complete || len(k.Public) == 0 {
+func (w *Worker) SaveAttributes(s pkcs11.SessionHandle, k hsm.Key, f func(*SavedAttributes)) error {
+	if w.Profile.Complete || len(k.Public) == 0 {
 		return nil
 	}
-	return w.attributeFiles.change(w.lib.serialOf(w.lib.slotOf(s)), k.Public, f)
+	return w.AttributeFiles.Change(w.Lib.SerialOf(w.Lib.SlotOf(s)), k.Public, f)
 }
 
-// saveSubject saves the subject that the public key object h should have, if the token shows another. The caller holds worker.lock.
-func (w *worker) saveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) error {
-	return w.saveAttributes(s, k, func(p *savedAttributes) {
-		if o := w.read(s, h); o.class == pkcs11.CKO_PUBLIC_KEY && !o.incomplete {
+// SaveSubject saves the subject that the public key object h should have, if the token shows another. The caller holds Worker.Lock.
+func (w *Worker) SaveSubject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, k hsm.Key) error {
+	return w.SaveAttributes(s, k, func(p *SavedAttributes) {
+		if o := w.Read(s, h); o.Class == pkcs11.CKO_PUBLIC_KEY && !o.Incomplete {
 			p.Subject = k.PublicStored.Subject
-			p.OnToken = o.values[pkcs11.CKA_SUBJECT]
+			p.OnToken = o.Values[pkcs11.CKA_SUBJECT]
 		}
 	})
 }
 
-// saveIncomingAttributes saves the subject and the rules of a key that is about to be imported.
-func (w *worker) saveIncomingAttributes(tr *transfer, k hsm.Incoming) error {
-	return w.saveAttributes(tr.session, k.Key, func(p *savedAttributes) {
-		*p = savedAttributes{
-			Subject:     k.PublicStored.Subject,
-			HasRules:    w.profile.Terse,
-			Rules:       k.Rules & constantRules,
-			PublicRules: k.PublicStored.Rules & constantRules,
-		}
-	})
+// CheckValue returns the check value by which a token's secret key is known; nil where the module or the key allows none.
+func (w *Worker) CheckValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object) []byte {
+	computed := w.ComputeCheckValue(s, h, o)
+	if computed == nil {
+		return nil
+	}
+	return w.AttributeFiles.CheckValueFor(w.Lib.SerialOf(w.Lib.SlotOf(s)), computed)
 }
 
-// saveAttributesAndImport imports a key. It saves the attributes first, so that no listing shows the key without them.
-func (w *worker) saveAttributesAndImport(tr *transfer, k hsm.Incoming, challenge []byte) (hsm.Arrived, error) {
-	if err := w.saveIncomingAttributes(tr, k); err != nil {
-		return hsm.Arrived{}, err
+// CheckValueFor returns the check value that was saved in place of a computed one, or the computed one if there is none.
+func (k *AttributeFiles) CheckValueFor(token string, computed []byte) []byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if saved := k.byFile[attributeFileName(token, computed)].Check; len(saved) > 0 {
+		return saved
 	}
-	if err := w.saveCheckValue(tr, k, challenge); err != nil {
-		return hsm.Arrived{}, err
-	}
-
-	arrived, made, err := w.importOne(tr, k, challenge)
-	for _, o := range made {
-		if len(k.PublicStored.Subject) > 0 {
-			// After a failure, a needless file stays, which does no harm.
-			w.withReadLock(func() error { return w.saveSubject(tr.session, o.handle, k.Key) })
-		}
-	}
-	return arrived, err
+	return computed
 }

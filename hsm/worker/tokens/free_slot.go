@@ -1,7 +1,7 @@
 // This file finds a slot in which a new token can be initialized. C_InitToken destroys all keys of an existing token, so any sign
 // of one rules the slot out.
 
-package worker
+package tokens
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ import (
 )
 
 // freeSlot finds a slot for a new token. Before anything is initialized, it refuses a PIN of the wrong length, and a label with
-// which the token could not be told from another. The caller holds worker.lock.
-func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
-	info, err := w.describe()
+// which the token could not be told from another. The caller holds Worker.Lock.
+func (w *Worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
+	info, err := w.Describe()
 	if err != nil {
 		return hsm.TokenInfo{}, err
 	}
@@ -38,29 +38,29 @@ func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 
 // signsOfToken returns the signs of a token in a slot that the module reports as uninitialized, or "". Some devices
 // do not set CKF_TOKEN_INITIALIZED on tokens that hold keys, and initializing one destroys them.
-func (w *worker) signsOfToken(t hsm.TokenInfo) string {
+func (w *Worker) signsOfToken(t hsm.TokenInfo) string {
 	switch {
 	case t.CodeSet:
 		return "it has an authentication code"
-	case t.Label != "" && w.profile.OneToken == "": // NSS has a label for its token from the start
+	case t.Label != "" && w.Profile.OneToken == "": // NSS has a label for its token from the start
 		return fmt.Sprintf("it is called %q", t.Label)
 	}
 
-	s, err := w.lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION)
+	s, err := w.Lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION)
 	if err == pkcs11.Error(pkcs11.CKR_TOKEN_NOT_RECOGNIZED) {
 		return "" // what SoftHSM answers where there is no token
 	}
 	if err != nil {
 		return "what it holds cannot be seen: " + err.Error()
 	}
-	defer w.lib.CloseSession(s)
+	defer w.Lib.CloseSession(s)
 
-	if err := w.lib.FindObjectsInit(s, nil); err != nil {
+	if err := w.Lib.FindObjectsInit(s, nil); err != nil {
 		return "what it holds cannot be seen: " + err.Error()
 	}
-	defer w.lib.FindObjectsFinal(s)
+	defer w.Lib.FindObjectsFinal(s)
 
-	switch found, _, err := w.lib.FindObjects(s, 1); {
+	switch found, _, err := w.Lib.FindObjects(s, 1); {
 	case err != nil:
 		return "what it holds cannot be seen: " + err.Error()
 	case len(found) > 0:

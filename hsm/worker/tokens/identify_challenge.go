@@ -1,68 +1,27 @@
 // This file makes a private key on the token prove which key it is. The key signs a random challenge, or does ECDH with a key that
 // the worker holds in software. identify_private.go then finds the public key that matches this proof.
 
-package worker
+package tokens
 
 import (
 	"crypto"
-	"crypto/rand"
 	"errors"
 	"slices"
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
-// A proof is a private key's response to a challenge. Only its public key matches it.
-type proof struct {
-	signing   signMethod
-	message   []byte
-	signature []byte
-	secret    []byte // instead of a signature, for a key that may not sign: the ECDH secret with ecdhPartner
+var signMethods = map[uint][]p11.SignMethod{
+	pkcs11.CKK_EC: {{Mechanism: pkcs11.CKM_ECDSA, Hash: crypto.SHA256, Hashes: false}, {Mechanism: pkcs11.CKM_ECDSA_SHA256, Hash: crypto.SHA256, Hashes: true},
+		{Mechanism: pkcs11.CKM_ECDSA_SHA384, Hash: crypto.SHA384, Hashes: true}, {Mechanism: pkcs11.CKM_ECDSA_SHA512, Hash: crypto.SHA512, Hashes: true}},
+	pkcs11.CKK_RSA:     {{Mechanism: pkcs11.CKM_SHA256_RSA_PKCS, Hash: crypto.SHA256, Hashes: true}},
+	p11.KeyTypeEdwards: {{Mechanism: p11.MechEdDSA, Hash: 0, Hashes: false}},
+	p11.KeyTypeMLDSA:   {{Mechanism: p11.MechMLDSA, Hash: 0, Hashes: false}},
 }
-
-func (p proof) made() bool { return len(p.signature)+len(p.secret) > 0 }
-
-// A signMethod is a signature mechanism with its hash.
-type signMethod struct {
-	mechanism uint
-	hash      crypto.Hash // 0: the message itself is signed
-	hashes    bool        // the module computes the hash
-}
-
-var signMethods = map[uint][]signMethod{
-	pkcs11.CKK_EC: {{pkcs11.CKM_ECDSA, crypto.SHA256, false}, {pkcs11.CKM_ECDSA_SHA256, crypto.SHA256, true},
-		{pkcs11.CKM_ECDSA_SHA384, crypto.SHA384, true}, {pkcs11.CKM_ECDSA_SHA512, crypto.SHA512, true}},
-	pkcs11.CKK_RSA: {{pkcs11.CKM_SHA256_RSA_PKCS, crypto.SHA256, true}},
-	keyTypeEdwards: {{mechEdDSA, 0, false}},
-	keyTypeMLDSA:   {{mechMLDSA, 0, false}},
-}
-
-func (s signMethod) digest(message []byte) []byte {
-	if s.hash == 0 {
-		return message
-	}
-	h := s.hash.New()
-	h.Write(message)
-	return h.Sum(nil)
-}
-
-// input returns the data to pass to the module.
-func (s signMethod) input(message []byte) []byte {
-	if s.hashes {
-		return message
-	}
-	return s.digest(message)
-}
-
-// challenge is random in each process, so that no response can be prepared in advance.
-var challenge = sync.OnceValue(func() []byte {
-	b := make([]byte, 32)
-	rand.Read(b)
-	return append([]byte("keyferry: which public key belongs to this key? "), b...)
-})
 
 // ecdhPartners are the software keys with which private keys do ECDH, by curve. There is only one for each curve, so that the
 // secrets for thousands of public keys can be computed once and then looked up.
@@ -71,7 +30,7 @@ var (
 	ecdhPartnersLock sync.Mutex
 )
 
-func ecdhPartner(kind string) *pubkey.Partner {
+func ECDHPartner(kind string) *pubkey.Partner {
 	ecdhPartnersLock.Lock()
 	defer ecdhPartnersLock.Unlock()
 	if ecdhPartners[kind] == nil {
@@ -82,44 +41,44 @@ func ecdhPartner(kind string) *pubkey.Partner {
 
 // proofMethods lists the methods of verifying a private key, in the order in which they are tried: a signature, a key agreement,
 // and a signature by a copy, which never leaves the token and is destroyed immediately.
-var proofMethods = []proofMethod{(*worker).proveBySignature, (*worker).proveByAgreement, (*worker).proveByCopy}
+var proofMethods = []proofMethod{(*Worker).proveBySignature, (*Worker).proveByAgreement, (*Worker).ProveByCopy}
 
-type proofMethod func(w *worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error)
+type proofMethod func(w *Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, message []byte) (p11.Proof, error)
 
-func (w *worker) proveBySignature(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
-	if !o.bool(pkcs11.CKA_SIGN) {
+func (w *Worker) proveBySignature(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, message []byte) (p p11.Proof, err error) {
+	if !o.Bool(pkcs11.CKA_SIGN) {
 		return p, errNotAllowed
 	}
-	err = w.withReadLock(func() (err error) {
+	err = w.WithReadLock(func() (err error) {
 		p, err = w.signChallenge(s, h, o, message)
 		return err
 	})
 	return p, err
 }
 
-func (w *worker) proveByAgreement(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, _ []byte) (p proof, err error) {
-	with := ecdhPartner(o.kind)
-	if with == nil || !o.bool(pkcs11.CKA_DERIVE) || !allows(o, pkcs11.CKM_ECDH1_DERIVE) {
+func (w *Worker) proveByAgreement(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, _ []byte) (p p11.Proof, err error) {
+	with := ECDHPartner(o.Kind)
+	if with == nil || !o.Bool(pkcs11.CKA_DERIVE) || !allows(o, pkcs11.CKM_ECDH1_DERIVE) {
 		return p, errNotAllowed
 	}
-	err = w.withWriteLock(func() error {
-		secret, err := w.agreeIn(s, h, with.Point())
-		p.secret = pubkey.Trim(secret)
+	err = w.WithWriteLock(func() error {
+		secret, err := w.AgreeIn(s, h, with.Point())
+		p.Secret = pubkey.Trim(secret)
 		return err
 	})
 	return p, err
 }
 
-func (w *worker) proveByCopy(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (p proof, err error) {
-	if o.bool(pkcs11.CKA_SIGN) {
+func (w *Worker) ProveByCopy(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, message []byte) (p p11.Proof, err error) {
+	if o.Bool(pkcs11.CKA_SIGN) {
 		return p, errNotAllowed
 	}
-	err = w.withWriteLock(func() error {
-		c, err := w.lib.CopyObject(s, h, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SIGN, true)})
+	err = w.WithWriteLock(func() error {
+		c, err := w.Lib.CopyObject(s, h, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, false), p11.Attr(pkcs11.CKA_SIGN, true)})
 		if err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(s, c)
+		defer w.Lib.DestroyObject(s, c)
 		p, err = w.signChallenge(s, c, o, message)
 		return err
 	})
@@ -133,61 +92,59 @@ func doubtOf(err error) hsm.Doubt {
 	if err == errNotAllowed {
 		return hsm.Doubt{Code: hsm.DoubtUnable}
 	}
-	detail := failure("", err).(*hsm.Error).Detail
-	if isPermanent(err) {
+	detail := p11.Failure("", err).(*hsm.Error).Detail
+	if p11.IsPermanent(err) {
 		return hsm.Doubt{Code: hsm.DoubtUnable, Detail: detail}
 	}
 	return hsm.Doubt{Code: hsm.DoubtFailed, Detail: detail}
 }
 
-// permanentErrors lists the return values that another attempt would give again.
-var permanentErrors = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_FUNCTION_NOT_SUPPORTED,
-	pkcs11.CKR_ACTION_PROHIBITED, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, pkcs11.CKR_TEMPLATE_INCONSISTENT,
-	pkcs11.CKR_KEY_TYPE_INCONSISTENT, pkcs11.CKR_KEY_SIZE_RANGE, pkcs11.CKR_MECHANISM_PARAM_INVALID}
-
-func isPermanent(err error) bool {
-	code, ok := errors.AsType[pkcs11.Error](err)
-	return ok && slices.Contains(permanentErrors, code)
-}
-
-// signChallenge signs a message with the first mechanism that the key and the module allow. The caller holds worker.lock for reading.
-func (w *worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error) {
-	kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
+// signChallenge signs a message with the first mechanism that the key and the module allow. The caller holds Worker.Lock for reading.
+func (w *Worker) signChallenge(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, message []byte) (p11.Proof, error) {
+	kt, _ := o.Ulong(pkcs11.CKA_KEY_TYPE)
 	err := errNotAllowed
 	for _, way := range signMethods[kt] {
-		if !allows(o, way.mechanism) {
+		if !allows(o, way.Mechanism) {
 			continue
 		}
 
-		signature, begun, failed := w.direct.sign(s, pkcs11.NewMechanism(way.mechanism, nil), h, way.input(message))
+		signature, begun, failed := w.Direct.Sign(s, pkcs11.NewMechanism(way.Mechanism, nil), h, way.Input(message))
 		err = failed
 		if !begun {
-			if !isPermanent(err) {
+			if !p11.IsPermanent(err) {
 				break
 			}
 			continue
 		}
 
 		if err != nil {
-			w.lib.SignFinal(s) // ends the operation, because other keys will use the session
-			return proof{}, err
+			w.Lib.SignFinal(s) // ends the operation, because other keys will use the session
+			return p11.Proof{}, err
 		}
-		return proof{signing: way, message: message, signature: signature}, nil
+		return p11.Proof{Signing: way, Message: message, Signature: signature}, nil
 	}
 
-	return proof{}, err
+	return p11.Proof{}, err
 }
 
 // allows reports whether a key's CKA_ALLOWED_MECHANISMS is empty or has a mechanism.
-func allows(o object, mechanism uint) bool {
-	only := mechanisms(o.values[pkcs11.CKA_ALLOWED_MECHANISMS])
+func allows(o p11.Object, mechanism uint) bool {
+	only := p11.ParseMechanisms(o.Values[pkcs11.CKA_ALLOWED_MECHANISMS])
 	return len(only) == 0 || slices.Contains(only, uint32(mechanism))
 }
 
-// matches reports whether a public key belongs to the private key that made the proof.
-func (p proof) matches(public *pubkey.Key) bool {
-	if public.Type == pubkey.EC {
-		return public.VerifyDigest(p.signing.digest(p.message), p.signature)
+// AgreeIn gives the raw ECDH secret of a key and a point. The caller holds the lock for writing.
+func (w *Worker) AgreeIn(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, point []byte) ([]byte, error) {
+	out := p11.Attributes{
+		p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_GENERIC_SECRET),
+		p11.Attr(pkcs11.CKA_TOKEN, false), p11.Attr(pkcs11.CKA_SENSITIVE, false), p11.Attr(pkcs11.CKA_EXTRACTABLE, true),
 	}
-	return public.Verify(p.message, p.signature)
+	o, err := w.Lib.DeriveKey(s, p11.Mechanism(pkcs11.CKM_ECDH1_DERIVE, pkcs11.NewECDH1DeriveParams(pkcs11.CKD_NULL, nil, point)), key, out,
+		p11.Attr(pkcs11.CKA_VALUE_LEN, max(32, len(point)/2)))
+	if err != nil {
+		return nil, err
+	}
+	defer w.Lib.DestroyObject(s, o)
+	v, err := w.Direct.Attributes(s, o, []uint{pkcs11.CKA_VALUE})
+	return v[pkcs11.CKA_VALUE], err
 }

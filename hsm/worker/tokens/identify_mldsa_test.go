@@ -1,4 +1,4 @@
-package worker
+package tokens
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
@@ -14,60 +15,60 @@ import (
 // `make test-devices` has real ones.
 func TestPairMLDSA(t *testing.T) {
 	read := func(name string) []byte {
-		b, err := os.ReadFile("../../testdata/mldsa/" + name)
+		b, err := os.ReadFile("../../../testdata/mldsa/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return b
 	}
 
-	stored := func(class uint, a ...*pkcs11.Attribute) object {
-		o := object{class: class, values: map[uint][]byte{pkcs11.CKA_ID: {1}}}
+	stored := func(class uint, a ...*pkcs11.Attribute) p11.Object {
+		o := p11.Object{Class: class, Values: map[uint][]byte{pkcs11.CKA_ID: {1}}}
 		for _, one := range a {
-			o.values[one.Type] = one.Value
+			o.Values[one.Type] = one.Value
 		}
-		o.pairing = o.ownPairing()
+		o.Pairing = o.OwnPairing()
 		return o
 	}
 
-	publicObject := func(spki []byte) object {
-		kt, a, err := publicAttributes(spki, nil)
+	publicObject := func(spki []byte) p11.Object {
+		kt, a, err := p11.PublicAttributes(spki, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return stored(pkcs11.CKO_PUBLIC_KEY, append(a, attr(pkcs11.CKA_KEY_TYPE, kt))...)
+		return stored(pkcs11.CKO_PUBLIC_KEY, append(a, p11.Attr(pkcs11.CKA_KEY_TYPE, kt))...)
 	}
 
 	for _, typ := range pubkey.MLDSATypes() {
-		_, other, err := softwareMLDSA(typ)
+		_, other, err := p11.SoftwareMLDSA(typ)
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		own := read(typ + ".pub")
 		certificate, _ := pem.Decode(read(typ + ".crt"))
-		private := stored(pkcs11.CKO_PRIVATE_KEY, attr(pkcs11.CKA_KEY_TYPE, keyTypeMLDSA), parameterSet(typ))
-		private.proof = proof{message: read("message"), signature: read(typ + ".sig")}
-		if private.typeName() != typ {
-			t.Errorf("an %s key is called %s", typ, private.typeName())
+		private := stored(pkcs11.CKO_PRIVATE_KEY, p11.Attr(pkcs11.CKA_KEY_TYPE, p11.KeyTypeMLDSA), p11.ParameterSet(typ))
+		private.Proof = p11.Proof{Message: read("message"), Signature: read(typ + ".sig")}
+		if TypeNameOf(private) != typ {
+			t.Errorf("an %s key is called %s", typ, TypeNameOf(private))
 		}
 
 		for name, c := range map[string]struct {
-			beside object
+			beside p11.Object
 			want   []byte
 		}{
 			"its public key":     {publicObject(own), own},
-			"its certificate":    {stored(pkcs11.CKO_CERTIFICATE, attr(pkcs11.CKA_VALUE, certificate.Bytes)), own},
+			"its certificate":    {stored(pkcs11.CKO_CERTIFICATE, p11.Attr(pkcs11.CKA_VALUE, certificate.Bytes)), own},
 			"nothing of its own": {},
 		} {
-			found := new(worker).identify(0, 1, private, publicKeys(objectMap{1: private, 2: publicObject(other), 3: c.beside}))
-			if !bytes.Equal(found.public, c.want) || (found.doubt.Code == 0) != (c.want != nil) {
-				t.Errorf("%s beside %s: another public key, or the doubt %q", typ, name, found.doubt)
+			found := new(Worker).Identify(0, 1, private, PublicKeys(p11.ObjectMap{1: private, 2: publicObject(other), 3: c.beside}))
+			if !bytes.Equal(found.Public, c.want) || (found.Doubt.Code == 0) != (c.want != nil) {
+				t.Errorf("%s beside %s: another public key, or the doubt %q", typ, name, found.Doubt)
 			}
 		}
 	}
 
-	if o := stored(pkcs11.CKO_PRIVATE_KEY, attr(pkcs11.CKA_KEY_TYPE, keyTypeMLDSA)); o.typeName() != "0x4A" || o.kind != "" {
-		t.Errorf("a key without a parameter set is called %s", o.typeName())
+	if o := stored(pkcs11.CKO_PRIVATE_KEY, p11.Attr(pkcs11.CKA_KEY_TYPE, p11.KeyTypeMLDSA)); TypeNameOf(o) != "0x4A" || o.Kind != "" {
+		t.Errorf("a key without a parameter set is called %s", TypeNameOf(o))
 	}
 }

@@ -3,51 +3,18 @@
 // the private key signs a challenge (identify_challenge.go), and its public key is the one that matches. A key for which that
 // fails is "in doubt", and hsm.Doubt says why.
 
-package worker
+package tokens
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
-
-// A pairing holds what is known of an object's public key.
-type pairing struct {
-	kind          string    // the curve, or else the key type; empty if such a key cannot be verified
-	public        []byte    // SubjectPublicKeyInfo; for a private key in doubt, the only plausible one, or nil
-	doubt         hsm.Doubt // why a private key is not verified
-	proof         proof     // kept while no public key matches it, so that the key need not sign again
-	publicOnToken bool      // the token had the public key as an object or certificate when it was verified
-}
-
-// onCurve reports whether the key signs by ECDSA, where the public key can be computed from a signature.
-func (p pairing) onCurve() bool { return pubkey.Params(p.kind) != nil }
-
-// ownPairing returns what an object's own attributes say about its public key.
-func (o object) ownPairing() pairing {
-	switch kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE); {
-	case o.class == pkcs11.CKO_CERTIFICATE:
-		if k, err := pubkey.OfCertificate(o.values[pkcs11.CKA_VALUE]); err == nil {
-			return pairing{kind: cmp.Or(k.Curve, k.Type), public: k.DER()}
-		}
-	case o.class == pkcs11.CKO_SECRET_KEY:
-	case kt == pkcs11.CKK_RSA:
-		return pairing{kind: pubkey.RSA, public: publicOf(o)}
-	case kt == pkcs11.CKK_EC:
-		return pairing{kind: pubkey.CurveOf(o.values[pkcs11.CKA_EC_PARAMS]), public: publicOf(o)}
-	case kt == keyTypeEdwards || kt == keyTypeMontgomery:
-		return pairing{kind: pubkey.EdwardsOf(o.values[pkcs11.CKA_EC_PARAMS]), public: publicOf(o)}
-	case kt == keyTypeMLDSA:
-		return pairing{kind: o.mldsaType(), public: publicOf(o)}
-	}
-
-	return pairing{}
-}
 
 // provingTime bounds the verification of keys in one listing. At 10 ms for a signature, 5,000 keys would take longer
 // than the daemon waits; the next listing continues with the rest.
@@ -58,11 +25,11 @@ const failedPause = time.Minute
 
 // identifyPrivateKeys finds the public key of each private key in a listing that is not verified yet. If some must be tried again,
 // it sets c.nextProofAt.
-func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *listing) {
-	publics := &publicKeyIndex{objects: c.objects, lookup: c.lookup}
+func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Listing) {
+	publics := &PublicKeyIndex{objects: c.Objects, lookup: c.Lookup}
 	var todo []pkcs11.ObjectHandle
-	for h, o := range c.objects {
-		if o.class == pkcs11.CKO_PRIVATE_KEY && !o.incomplete && (o.public == nil || o.doubt.Code != 0) {
+	for h, o := range c.Objects {
+		if o.Class == pkcs11.CKO_PRIVATE_KEY && !o.Incomplete && (o.Public == nil || o.Doubt.Code != 0) {
 			todo = append(todo, h)
 		}
 	}
@@ -71,8 +38,8 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 		if n.attribute != pkcs11.CKA_PUBLIC_KEY_INFO || publics.present([]byte(n.value)) {
 			continue
 		}
-		for _, h := range c.lookup(n) { // its public key is no longer on the token
-			if o := c.objects[h]; o.publicOnToken && !o.incomplete && o.doubt.Code == 0 {
+		for _, h := range c.Lookup(n) { // its public key is no longer on the token
+			if o := c.Objects[h]; o.PublicOnToken && !o.Incomplete && o.Doubt.Code == 0 {
 				todo = append(todo, h)
 			}
 		}
@@ -80,7 +47,7 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 
 	// Keys with an ambiguous ID go first: until they are verified, they are listed under no public key.
 	slices.SortFunc(todo, func(a, b pkcs11.ObjectHandle) int {
-		return len(publics.presumed(c.objects[a])) - len(publics.presumed(c.objects[b]))
+		return len(publics.presumed(c.Objects[a])) - len(publics.presumed(c.Objects[b]))
 	})
 
 	began := time.Now()
@@ -88,34 +55,34 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 	mayRetry := !began.Before(retryAt) // keys whose proof has failed wait for failedPause
 
 	c.nextProofAt = time.Time{}
-	found := make([]pairing, len(todo))
-	w.forEachParallel(t, s, len(todo), func(w *worker, s pkcs11.SessionHandle, i int) bool {
+	found := make([]p11.Pairing, len(todo))
+	w.ForEachParallel(t, s, len(todo), func(w *Worker, s pkcs11.SessionHandle, i int) bool {
 		h := todo[i]
-		o := c.objects[todo[i]]
-		cannotProve := o.doubt.Code == hsm.DoubtAsks || o.doubt.Code == hsm.DoubtUnable
-		waiting := o.doubt.Code == hsm.DoubtFailed && !mayRetry
+		o := c.Objects[todo[i]]
+		cannotProve := o.Doubt.Code == hsm.DoubtAsks || o.Doubt.Code == hsm.DoubtUnable
+		waiting := o.Doubt.Code == hsm.DoubtFailed && !mayRetry
 		switch {
 		case cannotProve || waiting:
 			// No new proof is tried. presume sets this again, because the objects with the key's ID may have changed.
-			o.public = nil
+			o.Public = nil
 		case time.Since(began) > provingTime:
-			o.pairing = pairing{kind: o.kind, doubt: hsm.Doubt{Code: hsm.DoubtLater}, proof: o.proof}
+			o.Pairing = p11.Pairing{Kind: o.Kind, Doubt: hsm.Doubt{Code: hsm.DoubtLater}, Proof: o.Proof}
 		default:
-			o.pairing = w.identify(s, h, o, publics)
+			o.Pairing = w.Identify(s, h, o, publics)
 		}
 
-		found[i] = o.pairing
-		return o.doubt.Code != hsm.DoubtFailed || waiting // a new failure in a parallel session is tried again alone
+		found[i] = o.Pairing
+		return o.Doubt.Code != hsm.DoubtFailed || waiting // a new failure in a parallel session is tried again alone
 	})
 
 	for i, h := range todo {
-		o := c.objects[h]
-		o.pairing = found[i]
+		o := c.Objects[h]
+		o.Pairing = found[i]
 		c.put(h, o)
 		switch {
-		case o.doubt.Code == hsm.DoubtLater:
+		case o.Doubt.Code == hsm.DoubtLater:
 			c.nextProofAt = began
-		case o.doubt.Code == hsm.DoubtFailed && c.nextProofAt.IsZero():
+		case o.Doubt.Code == hsm.DoubtFailed && c.nextProofAt.IsZero():
 			c.nextProofAt = retryAt
 			if mayRetry {
 				c.nextProofAt = began.Add(failedPause)
@@ -128,59 +95,59 @@ func (w *worker) identifyPrivateKeys(t *openToken, s pkcs11.SessionHandle, c *li
 
 // presume gives each key in doubt the only public key with its ID, as other programs do, unless a verified key has that. So a key
 // does not appear to be another one when its HSM fails briefly.
-func (c *listing) presume(todo []pkcs11.ObjectHandle, publics *publicKeyIndex) {
+func (c *Listing) presume(todo []pkcs11.ObjectHandle, publics *PublicKeyIndex) {
 	proved := func(h pkcs11.ObjectHandle) bool {
-		return c.objects[h].class == pkcs11.CKO_PRIVATE_KEY && c.objects[h].doubt.Code == 0
+		return c.Objects[h].Class == pkcs11.CKO_PRIVATE_KEY && c.Objects[h].Doubt.Code == 0
 	}
 	for _, h := range todo {
-		o := c.objects[h]
-		if o.doubt.Code == 0 {
+		o := c.Objects[h]
+		if o.Doubt.Code == 0 {
 			continue
 		}
-		if public := publics.presumed(o); public != nil && !slices.ContainsFunc(c.lookup(byPublic(public)), proved) {
-			o.public = public
+		if public := publics.presumed(o); public != nil && !slices.ContainsFunc(c.Lookup(ByPublic(public)), proved) {
+			o.Public = public
 			c.put(h, o)
 		}
 	}
 }
 
-// identify finds the public key of a private key. It uses the key's attributes if they are enough, then an earlier proof, and then
+// Identify finds the public key of a private key. It uses the key's attributes if they are enough, then an earlier proof, and then
 // each of proofMethods.
-func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, publics *publicKeyIndex) pairing {
-	found := func(public []byte) pairing {
-		return pairing{kind: o.kind, public: public, publicOnToken: publics.present(public)}
+func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, publics *PublicKeyIndex) p11.Pairing {
+	found := func(public []byte) p11.Pairing {
+		return p11.Pairing{Kind: o.Kind, Public: public, PublicOnToken: publics.present(public)}
 	}
 
-	doubt := func(d hsm.Doubt, p proof) pairing { return pairing{kind: o.kind, doubt: d, proof: p} }
+	doubt := func(d hsm.Doubt, p p11.Proof) p11.Pairing { return p11.Pairing{Kind: o.Kind, Doubt: d, Proof: p} }
 	none := hsm.Doubt{Code: hsm.DoubtPublic}
 	switch {
-	case o.kind == "":
-		return pairing{doubt: hsm.Doubt{Code: hsm.DoubtNames}}
-	case o.kind == pubkey.RSA && !o.hidesModulus():
-		if public := publicOf(o); public != nil {
+	case o.Kind == "":
+		return p11.Pairing{Doubt: hsm.Doubt{Code: hsm.DoubtNames}}
+	case o.Kind == pubkey.RSA && !o.HidesModulus():
+		if public := p11.PublicOf(o); public != nil {
 			return found(public)
 		}
-		if public := publics.modulus(o.values[pkcs11.CKA_MODULUS]); public != nil {
+		if public := publics.modulus(o.Values[pkcs11.CKA_MODULUS]); public != nil {
 			return found(public)
 		}
-		return doubt(none, proof{})
-	case o.proof.made():
-		if public, _ := w.match(s, h, o, o.proof, nil, publics); public != nil {
+		return doubt(none, p11.Proof{})
+	case o.Proof.Made():
+		if public, _ := w.match(s, h, o, o.Proof, nil, publics); public != nil {
 			return found(public)
 		}
-		return doubt(none, o.proof)
+		return doubt(none, o.Proof)
 	}
 
 	if public := w.declaredPublic(s, h, o); public != nil {
 		return found(public)
 	}
-	if o.bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
-		return doubt(hsm.Doubt{Code: hsm.DoubtAsks}, proof{})
+	if o.Bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
+		return doubt(hsm.Doubt{Code: hsm.DoubtAsks}, p11.Proof{})
 	}
 
-	result := doubt(doubtOf(errNotAllowed), proof{})
+	result := doubt(doubtOf(errNotAllowed), p11.Proof{})
 	for _, method := range proofMethods {
-		p, err := method(w, s, h, o, challenge())
+		p, err := method(w, s, h, o, p11.Challenge())
 		var public []byte
 		if err == nil {
 			public, err = w.match(s, h, o, p, method, publics)
@@ -189,12 +156,12 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 		switch {
 		case public != nil:
 			return found(public)
-		case err == nil && o.onCurve() && len(p.secret) == 0:
-			result = doubt(none, proof{}) // the proof is not kept, because recoverSigner may need a second signature
+		case err == nil && o.OnCurve() && len(p.Secret) == 0:
+			result = doubt(none, p11.Proof{}) // the proof is not kept, because recoverSigner may need a second signature
 		case err == nil:
 			result = doubt(none, p)
-		case err != errNotAllowed && result.doubt.Code == hsm.DoubtUnable:
-			result.doubt = doubtOf(err)
+		case err != errNotAllowed && result.Doubt.Code == hsm.DoubtUnable:
+			result.Doubt = doubtOf(err)
 		}
 	}
 
@@ -202,15 +169,15 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 }
 
 // match returns the public key that matches a proof, or nil. method is what has made the proof.
-func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, method proofMethod, publics *publicKeyIndex) ([]byte, error) {
+func (w *Worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, p p11.Proof, method proofMethod, publics *PublicKeyIndex) ([]byte, error) {
 	switch {
-	case len(p.secret) > 0:
-		return publics.findBySecret(p, o.kind), nil
-	case o.onCurve():
+	case len(p.Secret) > 0:
+		return publics.findBySecret(p, o.Kind), nil
+	case o.OnCurve():
 		return w.recoverSigner(s, h, o, p, method, publics)
 	}
 	for public := range publics.candidates(o) {
-		if k, err := pubkey.Parse(public); err == nil && p.matches(k) {
+		if k, err := pubkey.Parse(public); err == nil && p.Matches(k) {
 			return public, nil
 		}
 	}
@@ -219,15 +186,16 @@ func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, 
 
 // recoverSigner recovers the public key from an ECDSA signature, which gives two candidates. It picks the one that is on the
 // token; if neither is, a second signature decides.
-func (w *worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, method proofMethod, publics *publicKeyIndex) ([]byte, error) {
-	keys := pubkey.Signers(o.kind, p.signing.digest(p.message), p.signature)
+func (w *Worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, p p11.Proof, method proofMethod,
+	publics *PublicKeyIndex) ([]byte, error) {
+	keys := pubkey.Signers(o.Kind, p.Signing.Digest(p.Message), p.Signature)
 	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !publics.present(k.DER()) })
 	if len(known) == 0 {
-		second, err := method(w, s, h, o, slices.Concat(challenge(), []byte("once more")))
+		second, err := method(w, s, h, o, slices.Concat(p11.Challenge(), []byte("once more")))
 		if err != nil {
 			return nil, err
 		}
-		known = slices.DeleteFunc(keys, func(k *pubkey.Key) bool { return !second.matches(k) })
+		known = slices.DeleteFunc(keys, func(k *pubkey.Key) bool { return !second.Matches(k) })
 	}
 	if len(known) != 1 {
 		return nil, nil
@@ -237,16 +205,16 @@ func (w *worker) recoverSigner(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o 
 
 // declaredPublic returns the public key in the attributes of a private key. PKCS#11 defines none for EC keys, but many HSMs provide
 // one. CKA_PUBLIC_KEY_INFO is not read, because programs may write anything there.
-func (w *worker) declaredPublic(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
+func (w *Worker) declaredPublic(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object) []byte {
 	var values map[uint][]byte
-	err := w.withReadLock(func() (err error) {
-		values, _, err = w.direct.read(s, h, []uint{pkcs11.CKA_EC_POINT}, bufferSize)
+	err := w.WithReadLock(func() (err error) {
+		values, _, err = w.Direct.Read(s, h, []uint{pkcs11.CKA_EC_POINT}, p11.BufferSize)
 		return err
 	})
 	if err != nil || len(values[pkcs11.CKA_EC_POINT]) == 0 {
 		return nil
 	}
-	o.values = maps.Clone(o.values)
-	maps.Copy(o.values, values)
-	return publicOf(o)
+	o.Values = maps.Clone(o.Values)
+	maps.Copy(o.Values, values)
+	return p11.PublicOf(o)
 }

@@ -1,10 +1,11 @@
-package worker
+package tokens
 
 import (
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -13,27 +14,27 @@ import (
 func TestPairLater(t *testing.T) {
 	defer func(was time.Duration) { provingTime = was }(provingTime)
 	provingTime = -1
-	one := func(class uint, id, public string) object {
-		o := object{class: class, values: map[uint][]byte{pkcs11.CKA_ID: []byte(id)}, pairing: pairing{kind: "P-256"}}
+	one := func(class uint, id, public string) p11.Object {
+		o := p11.Object{Class: class, Values: map[uint][]byte{pkcs11.CKA_ID: []byte(id)}, Pairing: p11.Pairing{Kind: "P-256"}}
 		if public != "" {
-			o.public = []byte(public)
+			o.Public = []byte(public)
 		}
 		return o
 	}
 
-	var c listing
-	c.reset(objectMap{
+	var c Listing
+	c.reset(p11.ObjectMap{
 		1: one(pkcs11.CKO_PRIVATE_KEY, "a", ""), 2: one(pkcs11.CKO_PUBLIC_KEY, "a", "A"),
 		3: one(pkcs11.CKO_PRIVATE_KEY, "b", ""), 4: one(pkcs11.CKO_PRIVATE_KEY, "b", ""), 5: one(pkcs11.CKO_PUBLIC_KEY, "b", "B"),
 		6: one(pkcs11.CKO_PRIVATE_KEY, "c", ""), 7: one(pkcs11.CKO_PUBLIC_KEY, "c", "C"), 8: one(pkcs11.CKO_CERTIFICATE, "c", "D"),
 		9: one(pkcs11.CKO_PRIVATE_KEY, "d", "E"), 10: one(pkcs11.CKO_PRIVATE_KEY, "e", ""), 11: one(pkcs11.CKO_PUBLIC_KEY, "e", "E"),
 	})
-	newWorker().identifyPrivateKeys(nil, 0, &c)
+	NewWorker().identifyPrivateKeys(nil, 0, &c)
 
 	for h, want := range map[pkcs11.ObjectHandle]string{1: "A", 3: "", 4: "", 6: "", 9: "E", 10: ""} {
-		o := c.objects[h]
-		if later := o.doubt.Code == hsm.DoubtLater; string(o.public) != want || later == (h == 9) {
-			t.Errorf("key %d: public key %q, doubt %d", h, o.public, o.doubt.Code)
+		o := c.Objects[h]
+		if later := o.Doubt.Code == hsm.DoubtLater; string(o.Public) != want || later == (h == 9) {
+			t.Errorf("key %d: public key %q, doubt %d", h, o.Public, o.Doubt.Code)
 		}
 	}
 

@@ -2,7 +2,7 @@
 // come from public key objects and certificates, and are passed around as SubjectPublicKeyInfo. The "kind" of a key is its curve,
 // or else its type.
 
-package worker
+package tokens
 
 import (
 	"iter"
@@ -11,20 +11,21 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
-// A publicKeyIndex finds the public keys among some objects. It builds each of its maps when that is first needed.
-type publicKeyIndex struct {
-	objects objectMap
-	lookup  func(objectName) []pkcs11.ObjectHandle
+// A PublicKeyIndex finds the public keys among some objects. It builds each of its maps when that is first needed.
+type PublicKeyIndex struct {
+	objects p11.ObjectMap
+	lookup  func(ObjectName) []pkcs11.ObjectHandle
 
 	mu      sync.Mutex // guards the maps below, because keys are identified in parallel
 	byID    map[kindAndValue]*keysWithID
 	kinds   map[string][][]byte     // by kind
 	moduli  map[string][]byte       // RSA keys by modulus
-	secrets map[kindAndValue][]byte // by kind and by their ECDH secret with ecdhPartner
+	secrets map[kindAndValue][]byte // by kind and by their ECDH secret with ECDHPartner
 }
 
 // A kindAndValue is a map key: a kind of key, and a CKA_ID or an ECDH secret.
@@ -36,26 +37,26 @@ type keysWithID struct {
 	public  [][]byte
 }
 
-func publicKeys(view objectMap) *publicKeyIndex {
-	return &publicKeyIndex{objects: view, lookup: view.lookup}
+func PublicKeys(view p11.ObjectMap) *PublicKeyIndex {
+	return &PublicKeyIndex{objects: view, lookup: func(n ObjectName) []pkcs11.ObjectHandle { return lookupIn(view, n) }}
 }
 
 // showsPublic reports whether the object is a public key or certificate whose key is known.
-func (o object) showsPublic() bool {
-	return !o.incomplete && o.kind != "" && o.class != pkcs11.CKO_PRIVATE_KEY && o.public != nil
+func showsPublic(o p11.Object) bool {
+	return !o.Incomplete && o.Kind != "" && o.Class != pkcs11.CKO_PRIVATE_KEY && o.Public != nil
 }
 
 // present reports whether a public key is on the token.
-func (x *publicKeyIndex) present(public []byte) bool {
-	return slices.ContainsFunc(x.lookup(byPublic(public)), func(h pkcs11.ObjectHandle) bool { return x.objects[h].showsPublic() })
+func (x *PublicKeyIndex) present(public []byte) bool {
+	return slices.ContainsFunc(x.lookup(ByPublic(public)), func(h pkcs11.ObjectHandle) bool { return showsPublic(x.objects[h]) })
 }
 
 // sharingID returns the keys that have the same kind and CKA_ID as a private key.
-func (x *publicKeyIndex) sharingID(key object) *keysWithID {
+func (x *PublicKeyIndex) sharingID(key p11.Object) *keysWithID {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	id := byID(key.values[pkcs11.CKA_ID])
-	at := kindAndValue{key.kind, id.value}
+	id := byID(key.Values[pkcs11.CKA_ID])
+	at := kindAndValue{key.Kind, id.value}
 	if t := x.byID[at]; t != nil {
 		return t
 	}
@@ -63,11 +64,11 @@ func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 	t := new(keysWithID)
 	for _, h := range slices.Sorted(slices.Values(x.lookup(id))) {
 		switch o := x.objects[h]; {
-		case o.incomplete || o.kind == "" || o.kind != key.kind:
-		case o.class == pkcs11.CKO_PRIVATE_KEY:
+		case o.Incomplete || o.Kind == "" || o.Kind != key.Kind:
+		case o.Class == pkcs11.CKO_PRIVATE_KEY:
 			t.private++
-		case o.public != nil && (len(t.public) == 0 || string(t.public[0]) != string(o.public)):
-			t.public = append(t.public, o.public)
+		case o.Public != nil && (len(t.public) == 0 || string(t.public[0]) != string(o.Public)):
+			t.public = append(t.public, o.Public)
 		}
 	}
 
@@ -79,13 +80,13 @@ func (x *publicKeyIndex) sharingID(key object) *keysWithID {
 }
 
 // ofKind returns the public keys of a kind. The caller holds x.mu.
-func (x *publicKeyIndex) ofKind(kind string) [][]byte {
+func (x *PublicKeyIndex) ofKind(kind string) [][]byte {
 	if x.kinds == nil {
 		x.kinds = map[string][][]byte{}
 		seen := map[string]bool{}
 		for _, h := range slices.Sorted(maps.Keys(x.objects)) {
-			if o := x.objects[h]; o.showsPublic() && !seen[string(o.public)] {
-				seen[string(o.public)], x.kinds[o.kind] = true, append(x.kinds[o.kind], o.public)
+			if o := x.objects[h]; showsPublic(o) && !seen[string(o.Public)] {
+				seen[string(o.Public)], x.kinds[o.Kind] = true, append(x.kinds[o.Kind], o.Public)
 			}
 		}
 	}
@@ -93,15 +94,15 @@ func (x *publicKeyIndex) ofKind(kind string) [][]byte {
 }
 
 // presumed returns the only public key with the ID of a private key, if no other private key has that ID.
-func (x *publicKeyIndex) presumed(o object) []byte {
-	if t := x.sharingID(o); len(o.values[pkcs11.CKA_ID]) > 0 && t.private == 1 && len(t.public) == 1 {
+func (x *PublicKeyIndex) presumed(o p11.Object) []byte {
+	if t := x.sharingID(o); len(o.Values[pkcs11.CKA_ID]) > 0 && t.private == 1 && len(t.public) == 1 {
 		return t.public[0]
 	}
 	return nil
 }
 
 // candidates yields the public keys of the same kind as a private key, those with its ID first.
-func (x *publicKeyIndex) candidates(o object) iter.Seq[[]byte] {
+func (x *PublicKeyIndex) candidates(o p11.Object) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for _, public := range x.sharingID(o).public {
 			if !yield(public) {
@@ -109,14 +110,14 @@ func (x *publicKeyIndex) candidates(o object) iter.Seq[[]byte] {
 			}
 		}
 		x.mu.Lock()
-		all := x.ofKind(o.kind)
+		all := x.ofKind(o.Kind)
 		x.mu.Unlock()
 		slices.Values(all)(yield)
 	}
 }
 
 // modulus finds an RSA key by its modulus: some private keys do not report their public exponent.
-func (x *publicKeyIndex) modulus(n []byte) []byte {
+func (x *PublicKeyIndex) modulus(n []byte) []byte {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.moduli == nil {
@@ -131,8 +132,8 @@ func (x *publicKeyIndex) modulus(n []byte) []byte {
 	return x.moduli[string(new(big.Int).SetBytes(n).Bytes())]
 }
 
-// findBySecret finds the public key whose ECDH secret with ecdhPartner is the one that the private key has computed in its proof.
-func (x *publicKeyIndex) findBySecret(p proof, kind string) []byte {
+// findBySecret finds the public key whose ECDH secret with ECDHPartner is the one that the private key has computed in its proof.
+func (x *PublicKeyIndex) findBySecret(p p11.Proof, kind string) []byte {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.secrets == nil {
@@ -143,10 +144,10 @@ func (x *publicKeyIndex) findBySecret(p proof, kind string) []byte {
 		x.secrets[kindAndValue{kind, ""}] = nil
 		for _, public := range x.ofKind(kind) {
 			if k, err := pubkey.Parse(public); err == nil {
-				x.secrets[kindAndValue{kind, string(ecdhPartner(kind).Secret(k))}] = public
+				x.secrets[kindAndValue{kind, string(ECDHPartner(kind).Secret(k))}] = public
 			}
 		}
 	}
 
-	return x.secrets[kindAndValue{kind, string(p.secret)}]
+	return x.secrets[kindAndValue{kind, string(p.Secret)}]
 }

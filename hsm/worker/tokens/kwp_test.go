@@ -1,4 +1,4 @@
-package worker
+package tokens
 
 import (
 	"bytes"
@@ -37,7 +37,7 @@ func TestKWP(t *testing.T) {
 		}
 	}
 
-	if got := hsm.WrapKWP(kwpKey, kwpSecret); !bytes.Equal(got, kwpBlob) {
+	if got := hsm.WrapKWP(KWPKey, KWPSecret); !bytes.Equal(got, KWPBlob) {
 		t.Errorf("%x", got)
 	}
 }

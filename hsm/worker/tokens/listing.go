@@ -1,4 +1,4 @@
-package worker
+package tokens
 
 import (
 	"runtime"
@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 	"golang.org/x/sys/unix"
 )
 
-// A listing is what is known of a token's objects. Reading all attributes of an object costs far more than finding
-// it, or than reading its names; see scanDepth.
-type listing struct {
-	objectIndex
+// A Listing is what is known of a token's objects. Reading all attributes of an object costs far more than finding
+// it, or than reading its names; see ScanDepth.
+type Listing struct {
+	ObjectIndex
 	generation     uint64
 	checkedSearch              // of the last search; its handles include those of all objects
-	expected       handleQueue // see searchResult
+	Expected       HandleQueue // see searchResult
 	trust          handleTrust
 	unsettled      map[pkcs11.ObjectHandle]bool // the objects that are to be read again
 	provenSearches map[searchKind]bool          // see findsNames
@@ -28,7 +29,7 @@ type listing struct {
 
 	justFound []pkcs11.ObjectHandle // see searchTogether
 
-	reply     hsm.Objects
+	Reply     hsm.Objects
 	hasDomain bool // when the reply was made
 	outdated  outdated
 	revisions []revision // the oldest first
@@ -38,8 +39,8 @@ type listing struct {
 }
 
 // reset starts a listing with some objects.
-func (c *listing) reset(objects objectMap) {
-	c.objectIndex = objectIndex{objectMap{}, map[objectName][]pkcs11.ObjectHandle{}}
+func (c *Listing) reset(objects p11.ObjectMap) {
+	c.ObjectIndex = ObjectIndex{p11.ObjectMap{}, map[ObjectName][]pkcs11.ObjectHandle{}}
 	c.unsettled, c.provenSearches, c.outdated = map[pkcs11.ObjectHandle]bool{}, map[searchKind]bool{}, outdated{all: true}
 	for h, o := range objects {
 		c.put(h, o)
@@ -47,40 +48,40 @@ func (c *listing) reset(objects objectMap) {
 }
 
 // put adds or replaces an object.
-func (c *listing) put(h pkcs11.ObjectHandle, o object) {
-	if was, known := c.objects[h]; !known {
+func (c *Listing) put(h pkcs11.ObjectHandle, o p11.Object) {
+	if was, known := c.Objects[h]; !known {
 		c.outdated.add(h, o)
-		c.onlyGained = c.onlyGained && !o.incomplete && o.class != pkcs11.CKO_SECRET_KEY // its check value may fail unnoticed
-	} else if !o.listedAlike(was) {
+		c.onlyGained = c.onlyGained && !o.Incomplete && o.Class != pkcs11.CKO_SECRET_KEY // its check value may fail unnoticed
+	} else if !listedAlike(o, was) {
 		c.outdated.add(h, was)
 		c.outdated.add(h, o)
-		proven := o.equal(was) && was.public == nil && o.public != nil && o.doubt.Code == 0
+		proven := o.Equal(was) && was.Public == nil && o.Public != nil && o.Doubt.Code == 0
 		c.onlyGained = c.onlyGained && proven
 	}
-	c.onlyGained = c.onlyGained && o.partialSince.IsZero()
-	if delete(c.unsettled, h); o.maybeChanged || o.incomplete || o.temporary || !o.partialSince.IsZero() || !o.rereadAt.IsZero() {
+	c.onlyGained = c.onlyGained && o.PartialSince.IsZero()
+	if delete(c.unsettled, h); o.MaybeChanged || o.Incomplete || o.Temporary || !o.PartialSince.IsZero() || !o.RereadAt.IsZero() {
 		c.unsettled[h] = true
 	}
-	c.objectIndex.put(h, o)
+	c.ObjectIndex.put(h, o)
 }
 
 // remove forgets a known object.
-func (c *listing) remove(h pkcs11.ObjectHandle) {
-	c.outdated.add(h, c.objects[h])
+func (c *Listing) remove(h pkcs11.ObjectHandle) {
+	c.outdated.add(h, c.Objects[h])
 	c.onlyGained = false
 	delete(c.unsettled, h)
-	c.objectIndex.remove(h)
+	c.ObjectIndex.remove(h)
 }
 
 // settleTime is longer than a module takes to write an object, also on a machine that is busy.
 const settleTime = time.Second
 
-// A scanDepth is how much of a token is read to bring a listing up to date. Whatever the depth, what is new is read whole. To
+// A ScanDepth is how much of a token is read to bring a listing up to date. Whatever the depth, what is new is read whole. To
 // find an object costs SoftHSM 15 µs, its names cost 25 µs more, and all its attributes 150 µs.
-type scanDepth int
+type ScanDepth int
 
 const (
-	scanNew          scanDepth = iota // what was read before counts
+	ScanNew          ScanDepth = iota // what was read before counts
 	scanNames                         // names are compared with what is known, and a few objects are read whole in turn
 	scanAllNames                      // also those of all public keys, certificates and data objects
 	scanFull                          // everything is read again, unless the files show that it is unchanged
@@ -88,8 +89,8 @@ const (
 	scanAfterCompare                  // scanFull, after compareAll has found what differs
 )
 
-func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
-	d := scanNew
+func (w *Worker) Objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
+	d := ScanNew
 	if a.Fresh {
 		d = scanFull
 		if large, err := w.compareIfLarge(a.Serial, readFull); err != nil {
@@ -99,26 +100,26 @@ func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Changes, error) {
 		}
 	}
 	var reply hsm.Changes
-	err := w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		err := w.refreshListing(t, s, d)
-		reply = t.cache.changesSince(a.Generation)
+	err := w.WithListing(a.Serial, func(t *OpenToken, s pkcs11.SessionHandle) error {
+		err := w.RefreshListing(t, s, d)
+		reply = t.Cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
-func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Changes, err error) {
-	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		newListingUpdate(w, t, s).readKeys(a.Keys)
-		err := w.refreshListing(t, s, scanNew)
-		reply = t.cache.changesSince(a.Generation)
+func (w *Worker) Reread(a hsm.RereadArgs) (reply hsm.Changes, err error) {
+	err = w.WithListing(a.Serial, func(t *OpenToken, s pkcs11.SessionHandle) error {
+		NewListingUpdate(w, t, s).readKeys(a.Keys)
+		err := w.RefreshListing(t, s, ScanNew)
+		reply = t.Cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
-func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
-	depth, known := map[hsm.Depth]scanDepth{hsm.LookFound: scanNew, hsm.LookNames: scanNames, hsm.LookAll: scanAllNames, hsm.LookMore: scanRoundOnly,
+func (w *Worker) Glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
+	depth, known := map[hsm.Depth]ScanDepth{hsm.LookFound: ScanNew, hsm.LookNames: scanNames, hsm.LookAll: scanAllNames, hsm.LookMore: scanRoundOnly,
 		hsm.LookRecent: scanAllNames}[a.Depth]
 	if !known {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "an unknown depth"}
@@ -131,16 +132,16 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 				return err
 			}
 		}
-		return w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-			c, began := &t.cache, time.Now()
+		return w.WithListing(a.Serial, func(t *OpenToken, s pkcs11.SessionHandle) error {
+			c, began := &t.Cache, time.Now()
 			if enough && t.large.Load() {
-				depth = scanNew
+				depth = ScanNew
 			}
-			w.withReadLock(func() error { w.closeIdle(t.pool.expire()); return nil })
+			w.WithReadLock(func() error { w.closeIdle(t.Pool.expire()); return nil })
 			err := w.refreshListingWithin(t, s, depth, a.Limit)
 			reply.Large = t.large.Load()
 			reply.Surplus = err == nil && depth != scanRoundOnly && c.surplus.confirmed(began)
-			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.nextProofAt
+			reply.Generation, reply.More, reply.Due = c.Reply.Generation, len(c.round.queue) > 0, c.nextProofAt
 			if due := c.surplus.due; !due.IsZero() && (c.nextProofAt.IsZero() || due.Before(c.nextProofAt)) {
 				reply.Due = due
 			}
@@ -150,42 +151,42 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 	return reply, err
 }
 
-// glanced returns what the last glance found, without asking the module again.
-func (w *worker) glanced(a hsm.ObjectsArgs) (reply hsm.Changes, err error) {
-	err = w.withListing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
-		if t.cache.generation == 0 { // the token was opened again since
-			err = w.refreshListing(t, s, scanNew)
+// Glanced returns what the last glance found, without asking the module again.
+func (w *Worker) Glanced(a hsm.ObjectsArgs) (reply hsm.Changes, err error) {
+	err = w.WithListing(a.Serial, func(t *OpenToken, s pkcs11.SessionHandle) (err error) {
+		if t.Cache.generation == 0 { // the token was opened again since
+			err = w.RefreshListing(t, s, ScanNew)
 		}
-		reply = t.cache.changesSince(a.Generation)
+		reply = t.Cache.changesSince(a.Generation)
 		return err
 	})
 	return reply, err
 }
 
-// withListing lets f use a token's listing. One at a time does; others wait rather than do the same work.
-func (w *worker) withListing(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
-	err := w.withSpareSession(serial, func(t *openToken, s pkcs11.SessionHandle) error { return w.useListing(t, s, f) })
-	return failure("token "+serial, err)
+// WithListing lets f use a token's listing. One at a time does; others wait rather than do the same work.
+func (w *Worker) WithListing(serial string, f func(*OpenToken, pkcs11.SessionHandle) error) error {
+	err := w.WithSpareSession(serial, func(t *OpenToken, s pkcs11.SessionHandle) error { return w.useListing(t, s, f) })
+	return p11.Failure("token "+serial, err)
 }
 
-// useListing is withListing for a caller that has a session.
-func (w *worker) useListing(t *openToken, s pkcs11.SessionHandle, f func(*openToken, pkcs11.SessionHandle) error) error {
-	t.cacheLock.Lock()
-	defer t.cacheLock.Unlock()
+// useListing is WithListing for a caller that has a session.
+func (w *Worker) useListing(t *OpenToken, s pkcs11.SessionHandle, f func(*OpenToken, pkcs11.SessionHandle) error) error {
+	t.CacheLock.Lock()
+	defer t.CacheLock.Unlock()
 	if err := w.checkTokenReadable(t); err != nil {
 		return err
 	}
-	if card := w.lib.cardIn(t.slot); card != nil && card.stale.Load() {
+	if card := w.Lib.CardIn(t.Slot); card != nil && card.Stale.Load() {
 		return &hsm.Error{Code: hsm.Stale, Detail: "the module must read the card again"}
 	}
 
-	c := &t.cache
+	c := &t.Cache
 	before := c.generation
 	c.onlyGained = true
 	if err := f(t, s); err != nil || c.generation == before {
 		return err
 	}
-	if w.profile.Networked && c.onlyGained && c.nextProofAt.IsZero() { // a device that is away shows no new objects, and signs no proofs
+	if w.Profile.Networked && c.onlyGained && c.nextProofAt.IsZero() { // a device that is away shows no new objects, and signs no proofs
 		return nil
 	}
 	return w.checkConnected(s)
@@ -197,9 +198,9 @@ func spent(f func() error) (hsm.Effort, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	began, before := time.Now(), threadTime()
-	calls := threadCalls()
+	calls := p11.ThreadCalls()
 	err := f()
-	return hsm.Effort{Time: time.Since(began), CPU: threadTime() - before, Calls: threadCalls() - calls}, err
+	return hsm.Effort{Time: time.Since(began), CPU: threadTime() - before, Calls: p11.ThreadCalls() - calls}, err
 }
 
 func threadTime() time.Duration {
@@ -210,25 +211,25 @@ func threadTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// refreshListing brings the cache of a token up to date.
-func (w *worker) refreshListing(t *openToken, s pkcs11.SessionHandle, d scanDepth) error {
+// RefreshListing brings the cache of a token up to date.
+func (w *Worker) RefreshListing(t *OpenToken, s pkcs11.SessionHandle, d ScanDepth) error {
 	return w.refreshListingWithin(t, s, d, 0)
 }
 
-// refreshListingWithin is refreshListing with a limit on the time for objects that are known; zero is no limit. The next call
+// refreshListingWithin is RefreshListing with a limit on the time for objects that are known; zero is no limit. The next call
 // with a limit continues with the rest.
-func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d scanDepth, limit time.Duration) error {
-	w.removeLeftovers(t, s, leftoverPause) // the self-test reports what stays
-	c := &t.cache
-	u := newListingUpdate(w, t, s)
+func (w *Worker) refreshListingWithin(t *OpenToken, s pkcs11.SessionHandle, d ScanDepth, limit time.Duration) error {
+	w.RemoveLeftovers(t, s, leftoverPause) // the self-test reports what stays
+	c := &t.Cache
+	u := NewListingUpdate(w, t, s)
 	if d == scanRoundOnly && c.generation != 0 {
 		if u.continueRound(limit); !u.changed {
 			return nil
 		}
 		u.readRelated() // now, because the search may fail
 	}
-	if d != scanNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
-		c.folder.rescan(len(c.objects))
+	if d != ScanNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
+		c.folder.rescan(len(c.Objects))
 	}
 	if d == scanNames || !c.folder.searched { // the periodic look does not rely on files
 		files := c.folder.count()
@@ -237,8 +238,8 @@ func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d sc
 			return err
 		}
 		found := present.handles
-		if len(found) == 0 && len(c.objects) > 0 { // SoftHSM shows a token whose files are gone as empty
-			_, _ = w.tokenInfo(t.slot)
+		if len(found) == 0 && len(c.Objects) > 0 { // SoftHSM shows a token whose files are gone as empty
+			_, _ = w.TokenInfo(t.Slot)
 			if err := w.checkTokenReadable(t); err != nil {
 				return err
 			}
@@ -252,13 +253,13 @@ func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d sc
 		u.readRecent()
 		u.readAll(nil)
 	case d == scanFull && c.folder.read:
-		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].isStable() }))
+		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.Objects[h].IsStable() }))
 	case d == scanFull:
 		c.round = comparisonRound{}
 		c.folder.noteFullRead()
 		u.readAll(handles)
 	default:
-		c.round.plan(handles, c.objects, c.depthNeeded(d, limit))
+		c.round.plan(handles, c.Objects, c.depthNeeded(d, limit))
 		if d == scanAllNames {
 			c.folder.noteComparison()
 		}
@@ -266,7 +267,7 @@ func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d sc
 		if limit > 0 && t.large.Load() {
 			u.readLatest()
 		}
-		if d != scanNew || limit > 0 {
+		if d != ScanNew || limit > 0 {
 			u.continueRound(limit)
 		}
 		u.readRelated()
@@ -279,10 +280,10 @@ func (w *worker) refreshListingWithin(t *openToken, s pkcs11.SessionHandle, d sc
 }
 
 // depthNeeded returns how much of the known objects a look has to compare.
-func (c *listing) depthNeeded(d scanDepth, limit time.Duration) scanDepth {
+func (c *Listing) depthNeeded(d ScanDepth, limit time.Duration) ScanDepth {
 	switch {
 	case d == scanAllNames && c.folder.compared:
-		return scanNew
+		return ScanNew
 	case d == scanAllNames && limit > 0 && len(c.handles) <= fewObjects:
 		return scanFull
 	}
@@ -290,24 +291,24 @@ func (c *listing) depthNeeded(d scanDepth, limit time.Duration) scanDepth {
 }
 
 // identifyAll finds the check values and public keys that a listing lacks.
-func (w *worker) identifyAll(t *openToken, s pkcs11.SessionHandle, c *listing) {
+func (w *Worker) identifyAll(t *OpenToken, s pkcs11.SessionHandle, c *Listing) {
 	var secrets []pkcs11.ObjectHandle
-	for h, o := range c.objects {
-		if o.class == pkcs11.CKO_SECRET_KEY && !o.incomplete && o.checkValue == nil {
+	for h, o := range c.Objects {
+		if o.Class == pkcs11.CKO_SECRET_KEY && !o.Incomplete && o.CheckValue == nil {
 			secrets = append(secrets, h)
 		}
 	}
 	checks := make([][]byte, len(secrets))
-	w.forEachParallel(t, s, len(secrets), func(w *worker, s pkcs11.SessionHandle, i int) bool { // not readEach: it may need a session object
-		o := c.objects[secrets[i]]
-		checks[i] = w.checkValue(s, secrets[i], o)
-		kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE)
-		_, hasOne := secretTypeOf(kt)
+	w.ForEachParallel(t, s, len(secrets), func(w *Worker, s pkcs11.SessionHandle, i int) bool { // not readEach: it may need a session object
+		o := c.Objects[secrets[i]]
+		checks[i] = w.CheckValue(s, secrets[i], o)
+		kt, _ := o.Ulong(pkcs11.CKA_KEY_TYPE)
+		_, hasOne := SecretTypeOf(kt)
 		return checks[i] != nil || !hasOne
 	})
 	for i, h := range secrets {
-		o := c.objects[h]
-		o.checkValue = checks[i]
+		o := c.Objects[h]
+		o.CheckValue = checks[i]
 		c.put(h, o)
 	}
 	w.identifyPrivateKeys(t, s, c)
@@ -321,8 +322,8 @@ const (
 )
 
 // searchAndCheck searches for all objects, and checks the result. r lacks the result and the expected handles.
-func (w *worker) searchAndCheck(s pkcs11.SessionHandle, c *listing, r searchResult) (checkedSearch, error) {
-	r.expected = c.expected.take()
+func (w *Worker) searchAndCheck(s pkcs11.SessionHandle, c *Listing, r searchResult) (checkedSearch, error) {
+	r.expected = c.Expected.take()
 	var result checkedSearch
 	var err error
 	r.found, err = w.searchPatiently(s, c)
@@ -330,20 +331,20 @@ func (w *worker) searchAndCheck(s pkcs11.SessionHandle, c *listing, r searchResu
 		result, err = w.crossCheck(s, c, r)
 	}
 	if err != nil {
-		c.expected.add(r.expected...)
+		c.Expected.add(r.expected...)
 	}
 	return result, err
 }
 
 // searchPatiently searches for all objects, and again if a known one is missing.
-func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.ObjectHandle, error) {
+func (w *Worker) searchPatiently(s pkcs11.SessionHandle, c *Listing) ([]pkcs11.ObjectHandle, error) {
 	var all []pkcs11.ObjectHandle
 	var there map[pkcs11.ObjectHandle]bool
 	for try := 0; ; try++ {
 		handles := c.justFound
 		c.justFound = nil
 		if handles == nil {
-			if err := w.withReadLock(func() (err error) { handles, err = w.searchAll(s); return err }); err != nil {
+			if err := w.WithReadLock(func() (err error) { handles, err = w.SearchAll(s); return err }); err != nil {
 				return nil, err
 			}
 		}
@@ -359,7 +360,7 @@ func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.O
 			}
 		}
 		missing := false
-		for h := range c.objects {
+		for h := range c.Objects {
 			missing = missing || !there[h]
 		}
 		if !missing {
@@ -375,11 +376,30 @@ func (w *worker) searchPatiently(s pkcs11.SessionHandle, c *listing) ([]pkcs11.O
 	}
 }
 
-// searchAll lists the handles of all objects that are on the token, and may be read.
+// SearchAll lists the handles of all objects that are on the token, and may be read.
 //
 // To find an object is harmless, and to read one is not: SoftHSM puts the default of each attribute that an object lacks on
 // the token then, also while another process is still making the object, whose C_GenerateKeyPair fails by that or gives a
 // broken key. CKA_TOKEN gets its value together with all others, so who asks for it finds nothing that is unfinished so far.
-func (w *worker) searchAll(s pkcs11.SessionHandle) ([]pkcs11.ObjectHandle, error) {
-	return w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true)})
+func (w *Worker) SearchAll(s pkcs11.SessionHandle) ([]pkcs11.ObjectHandle, error) {
+	return w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true)})
+}
+
+// checkConnected makes a search, and fails if the device is away. Objects that were read just before may then have seemed deleted
+// or incomplete.
+func (w *Worker) checkConnected(s pkcs11.SessionHandle) error {
+	if w.Profile.Complete { // software in this process
+		return nil
+	}
+	return w.WithReadLock(func() error {
+		if _, err := w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE)}); p11.IsTransient(err) {
+			return err
+		}
+		return nil
+	})
+}
+
+// AllObjectsComplete reports whether each file of a token is known to be a whole object.
+func (c *Listing) AllObjectsComplete() bool {
+	return c.folder.path != "" && c.surplus.files == c.surplus.found && c.Reply.Loose == 0
 }

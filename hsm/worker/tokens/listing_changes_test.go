@@ -1,4 +1,4 @@
-package worker
+package tokens
 
 import (
 	"encoding/binary"
@@ -9,11 +9,12 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
 // randomObject returns an object whose ID, label and public key others often share.
-func randomObject(r *rand.Rand) object {
+func randomObject(r *rand.Rand) p11.Object {
 	some := func(prefix string, n int) []byte {
 		if i := r.IntN(n + 1); i < n {
 			return fmt.Append(nil, prefix, i)
@@ -22,16 +23,16 @@ func randomObject(r *rand.Rand) object {
 	}
 
 	classes := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_DATA}
-	o := object{class: classes[r.IntN(len(classes))], incomplete: r.IntN(20) == 0, values: map[uint][]byte{
+	o := p11.Object{Class: classes[r.IntN(len(classes))], Incomplete: r.IntN(20) == 0, Values: map[uint][]byte{
 		pkcs11.CKA_ID: some("id", 20), pkcs11.CKA_LABEL: some("label", 2), pkcs11.CKA_VALUE: some("value", 4),
 		pkcs11.CKA_KEY_TYPE: binary.NativeEndian.AppendUint64(nil, pkcs11.CKK_EC), pkcs11.CKA_SENSITIVE: {1}, pkcs11.CKA_WRAP_WITH_TRUSTED: {1},
 	}}
 
 	switch {
-	case o.class != pkcs11.CKO_SECRET_KEY && o.class != pkcs11.CKO_DATA:
-		o.public = some("public", 12)
+	case o.Class != pkcs11.CKO_SECRET_KEY && o.Class != pkcs11.CKO_DATA:
+		o.Public = some("public", 12)
 	case r.IntN(20) == 0:
-		o.values[pkcs11.CKA_ID] = domainID("a")
+		o.Values[pkcs11.CKA_ID] = p11.DomainID("a")
 	}
 	return o
 }
@@ -39,8 +40,8 @@ func randomObject(r *rand.Rand) object {
 // A daemon that applies the changes has the same listing as if all objects were assembled, however far it was behind.
 func TestChangesGiveTheWholeListing(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	w := &worker{shared: new(shared), epoch: 1}
-	var c listing
+	w := &Worker{shared: new(shared), Epoch: 1}
+	var c Listing
 	c.reset(nil)
 
 	var daemon hsm.Objects
@@ -48,7 +49,7 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 	for generation := uint64(1); generation <= 5000; generation++ {
 		for range r.IntN(3) {
 			h := pkcs11.ObjectHandle(r.IntN(40))
-			if _, known := c.objects[h]; known && r.IntN(2) == 0 {
+			if _, known := c.Objects[h]; known && r.IntN(2) == 0 {
 				c.remove(h)
 			} else {
 				c.put(h, randomObject(r))
@@ -63,7 +64,7 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 		}
 
 		sent := c.changesSince(daemon.Generation)
-		want := w.assemble(c.objects)
+		want := w.assemble(c.Objects)
 		daemon = sent.AppliedTo(daemon)
 		want.Generation = generation
 		if fmt.Sprint(daemon) != fmt.Sprint(want) {
@@ -82,16 +83,16 @@ func TestChangesGiveTheWholeListing(t *testing.T) {
 // An import uses a clone of the index, which must stay valid while the listing changes.
 func TestCloneOfAnIndexStays(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	var c listing
+	var c Listing
 	c.reset(nil)
 	for range 100 {
-		clone := c.clone()
+		clone := c.Clone()
 		for range 10 {
 			c.put(pkcs11.ObjectHandle(r.IntN(40)), randomObject(r))
 		}
-		for _, x := range []objectIndex{clone, c.objectIndex} {
+		for _, x := range []ObjectIndex{clone, c.ObjectIndex} {
 			for n, handles := range x.named {
-				if got, want := slices.Sorted(slices.Values(handles)), slices.Sorted(slices.Values(x.objects.lookup(n))); !reflect.DeepEqual(got, want) {
+				if got, want := slices.Sorted(slices.Values(handles)), slices.Sorted(slices.Values(lookupIn(x.Objects, n))); !reflect.DeepEqual(got, want) {
 					t.Fatalf("%v: the index has %v, and the objects are %v", n, got, want)
 				}
 			}

@@ -3,13 +3,14 @@
 // against three other sources: a search for each class, the handles that the worker already knows, and the IDs and labels that the
 // daemon remembers. Whatever any of them finds is listed.
 
-package worker
+package tokens
 
 import (
 	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -50,8 +51,8 @@ type searchResult struct {
 }
 
 // crossCheck checks the result of a search for all objects. If that is the same as last time, it makes no PKCS#11 call, unless r
-// or an earlier check gives a reason. The caller holds openToken.cacheLock.
-func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) (checkedSearch, error) {
+// or an earlier check gives a reason. The caller holds OpenToken.CacheLock.
+func (w *Worker) crossCheck(s pkcs11.SessionHandle, c *Listing, r searchResult) (checkedSearch, error) {
 	if !c.omitsObjects && !r.thorough && len(r.expected) == 0 && slices.Equal(r.found, c.handles) {
 		return checkedSearch{handles: r.found}, nil
 	}
@@ -77,7 +78,7 @@ func (w *worker) crossCheck(s pkcs11.SessionHandle, c *listing, r searchResult) 
 
 // completeSearch adds to the result of a search what the searches by class find, and those handles in missed that are still valid.
 // missed has the objects that the search should have found, and did not.
-func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, missed []pkcs11.ObjectHandle) (checkedSearch, error) {
+func (w *Worker) completeSearch(s pkcs11.SessionHandle, c *Listing, found, missed []pkcs11.ObjectHandle) (checkedSearch, error) {
 	classes, err := w.searchClasses(s, listedClasses)
 	if err != nil {
 		return checkedSearch{}, err
@@ -97,8 +98,8 @@ func (w *worker) completeSearch(s pkcs11.SessionHandle, c *listing, found, misse
 
 	// Another program may have created these objects after the first search. Then a second one finds them.
 	var again []pkcs11.ObjectHandle
-	err = w.withReadLock(func() (err error) {
-		again, err = w.searchAll(s)
+	err = w.WithReadLock(func() (err error) {
+		again, err = w.SearchAll(s)
 		return err
 	})
 	if err != nil {
@@ -121,11 +122,11 @@ type classResults struct {
 }
 
 // searchClasses searches for the token objects of each class. Only a transient error is returned.
-func (w *worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classResults, error) {
+func (w *Worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classResults, error) {
 	var r classResults
 	for _, class := range classes {
-		found, err := w.searchStored(s, attr(pkcs11.CKA_CLASS, class))
-		if isTransient(err) {
+		found, err := w.searchStored(s, p11.Attr(pkcs11.CKA_CLASS, class))
+		if p11.IsTransient(err) {
 			return r, err
 		}
 		r.handles = append(r.handles, found...)
@@ -136,31 +137,31 @@ func (w *worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classRes
 }
 
 // searchStored returns the token objects with an attribute.
-func (w *worker) searchStored(s pkcs11.SessionHandle, a *pkcs11.Attribute) ([]pkcs11.ObjectHandle, error) {
-	w.lock.RLock()
-	defer w.lock.RUnlock()
-	return w.lib.searchIf(s, attributes{attr(pkcs11.CKA_TOKEN, true), a})
+func (w *Worker) searchStored(s pkcs11.SessionHandle, a *pkcs11.Attribute) ([]pkcs11.ObjectHandle, error) {
+	w.Lock.RLock()
+	defer w.Lock.RUnlock()
+	return w.Lib.SearchIf(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), a})
 }
 
 // stillStored returns the handles that belong to objects on the token. A handle may have been reused. Its new object is then listed
 // instead of the old one, as when a search finds it.
-func (w *worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHandle) ([]pkcs11.ObjectHandle, error) {
+func (w *Worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHandle) ([]pkcs11.ObjectHandle, error) {
 	var stored []pkcs11.ObjectHandle
 	advance := w.progressReporter()
 	for _, h := range handles {
 		advance()
 		var got map[uint][]byte
-		err := w.withReadLock(func() (err error) {
-			got, err = w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN})
+		err := w.WithReadLock(func() (err error) {
+			got, err = w.Direct.Attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN})
 			return err
 		})
-		if isTransient(err) {
-			return nil, inCall("C_GetAttributeValue", err)
+		if p11.IsTransient(err) {
+			return nil, p11.InCall("C_GetAttributeValue", err)
 		}
 
 		// Modules use many different errors for a handle that is gone, so any other error counts as that.
-		class, told := object{values: got}.ulong(pkcs11.CKA_CLASS)
-		if err == nil && told && isStored(got) && slices.Contains(listedClasses, class) {
+		class, told := p11.Object{Values: got}.Ulong(pkcs11.CKA_CLASS)
+		if err == nil && told && p11.IsStored(got) && slices.Contains(listedClasses, class) {
 			stored = append(stored, h)
 		}
 	}
@@ -169,20 +170,20 @@ func (w *worker) stillStored(s pkcs11.SessionHandle, handles []pkcs11.ObjectHand
 }
 
 // readable returns the handles of the known objects that could be read.
-func (c *listing) readable() []pkcs11.ObjectHandle {
-	return slices.DeleteFunc(slices.Collect(maps.Keys(c.objects)), func(h pkcs11.ObjectHandle) bool { return c.objects[h].values == nil })
+func (c *Listing) readable() []pkcs11.ObjectHandle {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(c.Objects)), func(h pkcs11.ObjectHandle) bool { return c.Objects[h].Values == nil })
 }
 
 // matchesFileCount reports whether the last search has found as many objects as the SoftHSM token has object files. That proves
 // that it has left out none.
-func (c *listing) matchesFileCount() bool {
+func (c *Listing) matchesFileCount() bool {
 	return !c.incomplete && c.surplus.files > 0 && c.surplus.files == c.surplus.found
 }
 
 // searchForNames searches for each of the IDs and labels, and adds the objects that the listing lacks. The caller holds
-// openToken.cacheLock, and has just refreshed the listing.
-func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.Names) error {
-	c := &t.cache
+// OpenToken.CacheLock, and has just refreshed the listing.
+func (w *Worker) searchForNames(t *OpenToken, s pkcs11.SessionHandle, names hsm.Names) error {
+	c := &t.Cache
 	if c.matchesFileCount() {
 		return nil
 	}
@@ -195,12 +196,12 @@ func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.
 		if n.value == "" { // modules disagree on what an empty value matches
 			continue
 		}
-		found, err := w.searchStored(s, attr(n.attribute, n.value))
+		found, err := w.searchStored(s, p11.Attr(n.attribute, n.value))
 		if err != nil {
 			return err
 		}
 		for _, h := range listed.notContained(found) {
-			c.expected.add(h)
+			c.Expected.add(h)
 			more = true
 		}
 	}
@@ -210,11 +211,11 @@ func (w *worker) searchForNames(t *openToken, s pkcs11.SessionHandle, names hsm.
 	}
 
 	c.folder.forget() // so that the refresh searches the token, even if no file has changed
-	return w.refreshListing(t, s, scanNew)
+	return w.RefreshListing(t, s, ScanNew)
 }
 
-func nameSet(names hsm.Names) map[objectName]bool {
-	set := map[objectName]bool{}
+func nameSet(names hsm.Names) map[ObjectName]bool {
+	set := map[ObjectName]bool{}
 	for _, id := range names.IDs {
 		set[byID(id)] = true
 	}

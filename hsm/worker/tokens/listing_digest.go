@@ -1,7 +1,7 @@
 // This file reads a token directly, without the worker's cached listing. Some modules cache objects, and hide what other programs
 // change. The daemon detects that by comparing the digests that two worker processes compute for the same token.
 
-package worker
+package tokens
 
 import (
 	"crypto/sha256"
@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -17,21 +18,21 @@ import (
 // and public data objects.
 var comparedAttributes = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
 
-// contents returns the concatenated SHA-256 digests of the objects that this process sees on a token, with or without a login.
-func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
+// Contents returns the concatenated SHA-256 digests of the objects that this process sees on a token, with or without a login.
+func (w *Worker) Contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 	view, err := w.readToken(a)
 	if err != nil {
 		return reply, err
 	}
 
 	for _, o := range view {
-		if o.incomplete || o.values == nil || isTemporaryID(o.values[pkcs11.CKA_ID]) {
+		if o.Incomplete || o.Values == nil || p11.IsTemporaryID(o.Values[pkcs11.CKA_ID]) {
 			continue
 		}
 		sum := sha256.New()
-		fmt.Fprintf(sum, "%d", o.class)
+		fmt.Fprintf(sum, "%d", o.Class)
 		for _, attribute := range comparedAttributes {
-			fmt.Fprintf(sum, ",%x", o.values[attribute])
+			fmt.Fprintf(sum, ",%x", o.Values[attribute])
 		}
 		reply.Bytes = sum.Sum(reply.Bytes)
 	}
@@ -41,7 +42,7 @@ func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
 
 // readToken reads all objects that this process sees on a token, with or without a login, except for its own temporary objects and
 // certificates in files. It also searches for each of the classes, in case the search for all objects leaves some out.
-func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error) {
+func (w *Worker) readToken(a hsm.PublicArgs, classes ...uint) (p11.ObjectMap, error) {
 	token, err := w.findToken(a.Serial, a.Label)
 	if err != nil {
 		return nil, err
@@ -50,47 +51,47 @@ func (w *worker) readToken(a hsm.PublicArgs, classes ...uint) (objectMap, error)
 	name := "token " + a.Serial
 	s, err := w.newSession(token.SlotID)
 	if err != nil {
-		return nil, failure(name, err)
+		return nil, p11.Failure(name, err)
 	}
-	defer w.closeSession(s)
+	defer w.CloseSession(s)
 
 	var handles []pkcs11.ObjectHandle
-	if err := w.withReadLock(func() error { handles, err = w.searchAll(s); return err }); err != nil {
-		return nil, failure(name, err)
+	if err := w.WithReadLock(func() error { handles, err = w.SearchAll(s); return err }); err != nil {
+		return nil, p11.Failure(name, err)
 	}
 
 	byClass, err := w.searchClasses(s, classes)
 	if err != nil {
-		return nil, failure(name, err)
+		return nil, p11.Failure(name, err)
 	}
 	handles = append(handles, setOf(handles).notContained(byClass.handles)...)
 
 	t := w.openTokenInSlot(token.SlotID)
-	read := make([]object, len(handles))
-	var known objectMap
+	read := make([]p11.Object, len(handles))
+	var known p11.ObjectMap
 	if t != nil && t.large.Load() {
 		known = t.knownObjects()
 	}
 
 	w.readEach(t, s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
 		o := w.readAgain(s, handles[i], known[handles[i]])
-		o.temporary = w.lib.isLiveTemporary(o.values) || inFile(handles[i]) // no other process sees those
+		o.Temporary = w.Lib.IsLiveTemporary(o.Values) || p11.InFile(handles[i]) // no other process sees those
 		read[i] = o
-		return !o.gone && !o.readFailed
+		return !o.Gone && !o.ReadFailed
 	})
 
-	view := make(objectMap, len(handles))
+	view := make(p11.ObjectMap, len(handles))
 	for i, o := range read {
-		if !o.temporary {
+		if !o.Temporary {
 			view[handles[i]] = o
 		}
 	}
 	return view, nil
 }
 
-// database returns the path of the database that tpm2-pkcs11 has open, if any. The module looks for it in several folders, so only
+// Database returns the path of the database that tpm2-pkcs11 has open, if any. The module looks for it in several folders, so only
 // the open files of this process show which one it uses.
-func (w *worker) database(hsm.Empty) (hsm.BytesReply, error) {
+func (w *Worker) Database(hsm.Empty) (hsm.BytesReply, error) {
 	open, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
 	for _, descriptor := range open {
 		if path, err := os.Readlink(descriptor); err == nil && filepath.Base(path) == "tpm2_pkcs11.sqlite3" {

@@ -3,9 +3,12 @@
 // CKA_ID and CKA_LABEL, and for keys also CKA_EXTRACTABLE. It can be spread over several calls; listing_update.go does the
 // reading.
 
-package worker
+package tokens
 
-import "github.com/miekg/pkcs11"
+import (
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/miekg/pkcs11"
+)
 
 // fullReadRounds is the number of rounds in which every object is read in full once. Attributes other than names, such as usages
 // and dates, seldom change, and add a tenth to the cost of a round this way.
@@ -36,8 +39,8 @@ type comparisonRound struct {
 
 // plan begins a round: it queues the objects that a scan of depth d compares, keys first. Those that are already waiting keep
 // their place, so that each is reached however often a round is planned.
-func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]object, d scanDepth) {
-	if d == scanNew || d == scanRoundOnly {
+func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]p11.Object, d ScanDepth) {
+	if d == ScanNew || d == scanRoundOnly {
 		return
 	}
 	if len(r.queue) == 0 {
@@ -56,7 +59,7 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 
 		switch {
 		case queued: // it keeps its place, and is now read in full
-		case o.isKey():
+		case o.IsKey():
 			r.queue = append(r.queue, h)
 		default:
 			others = append(others, h)
@@ -69,11 +72,11 @@ func (r *comparisonRound) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.O
 
 // readLevelAt returns how much of an object a round reads. turn is the round's number plus the object's position, so that the
 // expensive reads are spread evenly over the rounds.
-func readLevelAt(turn int, o object, d scanDepth) readLevel {
+func readLevelAt(turn int, o p11.Object, d ScanDepth) readLevel {
 	switch {
 	case turn%fullReadRounds == 0 || d == scanFull:
 		return readFull
-	case o.isKey() || d == scanAllNames || turn%companionRounds == 0:
+	case o.IsKey() || d == scanAllNames || turn%companionRounds == 0:
 		return readNames
 	}
 	return readNothing

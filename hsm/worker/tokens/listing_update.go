@@ -3,7 +3,7 @@
 // little later, and related objects are compared at once. The "names" of an object are its CKA_ID and CKA_LABEL, and for keys also
 // CKA_EXTRACTABLE; listing_round.go plans their periodic comparison.
 
-package worker
+package tokens
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -33,23 +34,23 @@ var (
 	namesOfOthers = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
 )
 
-// A listingUpdate is one refresh of a listing. Its user holds openToken.cacheLock.
-type listingUpdate struct {
-	w     *worker
-	t     *openToken
+// A ListingUpdate is one refresh of a listing. Its user holds OpenToken.CacheLock.
+type ListingUpdate struct {
+	w     *Worker
+	t     *OpenToken
 	s     pkcs11.SessionHandle
-	c     *listing
+	c     *Listing
 	now   time.Time
 	first bool // this is the first reading of the token
 
 	changed      bool
-	changedNames []objectName                 // for readRelated: the old and new IDs and public keys of changed objects, and their new labels
+	changedNames []ObjectName                 // for readRelated: the old and new IDs and public keys of changed objects, and their new labels
 	compared     map[pkcs11.ObjectHandle]bool // the objects that readRelated has already compared
 }
 
-func newListingUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *listingUpdate {
-	c := &t.cache
-	u := &listingUpdate{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0, compared: map[pkcs11.ObjectHandle]bool{}}
+func NewListingUpdate(w *Worker, t *OpenToken, s pkcs11.SessionHandle) *ListingUpdate {
+	c := &t.Cache
+	u := &ListingUpdate{w: w, t: t, s: s, c: c, now: time.Now(), first: c.generation == 0, compared: map[pkcs11.ObjectHandle]bool{}}
 	if u.first {
 		c.reset(nil)
 	}
@@ -58,7 +59,7 @@ func newListingUpdate(w *worker, t *openToken, s pkcs11.SessionHandle) *listingU
 }
 
 // dropMissing notes the result of a search, and forgets the objects that are no longer on the token.
-func (u *listingUpdate) dropMissing(present checkedSearch) {
+func (u *ListingUpdate) dropMissing(present checkedSearch) {
 	u.now = time.Now() // a search may take long
 	before := u.c.checkedSearch
 	u.c.checkedSearch = present
@@ -70,38 +71,38 @@ func (u *listingUpdate) dropMissing(present checkedSearch) {
 	}
 
 	there := setOf(present.handles)
-	for h := range u.c.objects {
+	for h := range u.c.Objects {
 		if !there[h] {
-			u.drop(h)
+			u.Drop(h)
 		}
 	}
 }
 
 // readAll reads the given objects in full. It then forgets the check values and the failed proofs of all keys, so that they are
 // computed again.
-func (u *listingUpdate) readAll(handles []pkcs11.ObjectHandle) {
+func (u *ListingUpdate) readAll(handles []pkcs11.ObjectHandle) {
 	u.readEach(handles, readFull)
-	for h, o := range u.c.objects {
-		if o.checkValue == nil && o.doubt.Code != hsm.DoubtFailed {
+	for h, o := range u.c.Objects {
+		if o.CheckValue == nil && o.Doubt.Code != hsm.DoubtFailed {
 			continue
 		}
-		o.checkValue = nil
-		if o.doubt.Code == hsm.DoubtFailed {
-			o.pairing = o.ownPairing()
+		o.CheckValue = nil
+		if o.Doubt.Code == hsm.DoubtFailed {
+			o.Pairing = o.OwnPairing()
 		}
 		u.c.put(h, o)
 	}
 }
 
 // readKeys reads known keys in full, and the objects with their public keys.
-func (u *listingUpdate) readKeys(keys []hsm.Ref) {
+func (u *ListingUpdate) readKeys(keys []hsm.Ref) {
 	var handles []pkcs11.ObjectHandle
 	for _, ref := range keys {
-		h, err := u.w.handleOf(ref)
-		switch o, known := u.c.objects[h]; {
+		h, err := u.w.HandleOf(ref)
+		switch o, known := u.c.Objects[h]; {
 		case err != nil || !known:
-		case len(o.public) > 0:
-			handles = append(handles, u.c.lookup(byPublic(o.public))...)
+		case len(o.Public) > 0:
+			handles = append(handles, u.c.Lookup(ByPublic(o.Public))...)
 		default:
 			handles = append(handles, h)
 		}
@@ -113,13 +114,13 @@ func (u *listingUpdate) readKeys(keys []hsm.Ref) {
 }
 
 // readRecent reads the objects that are new, or that another program may still be writing.
-func (u *listingUpdate) readRecent() {
+func (u *ListingUpdate) readRecent() {
 	var full, names []pkcs11.ObjectHandle
-	if len(u.c.objects) < len(u.c.handles) {
-		full = slices.DeleteFunc(slices.Clone(u.c.handles), func(h pkcs11.ObjectHandle) bool { _, known := u.c.objects[h]; return known })
+	if len(u.c.Objects) < len(u.c.handles) {
+		full = slices.DeleteFunc(slices.Clone(u.c.handles), func(h pkcs11.ObjectHandle) bool { _, known := u.c.Objects[h]; return known })
 	}
 	for _, h := range slices.Sorted(maps.Keys(u.c.unsettled)) {
-		if o := u.c.objects[h]; o.maybeChanged || o.incomplete || o.temporary || !o.partialSince.IsZero() || u.now.After(o.rereadAt) {
+		if o := u.c.Objects[h]; o.MaybeChanged || o.Incomplete || o.Temporary || !o.PartialSince.IsZero() || u.now.After(o.RereadAt) {
 			full = append(full, h)
 		} else {
 			names = append(names, h)
@@ -131,16 +132,16 @@ func (u *listingUpdate) readRecent() {
 
 // readLatest compares the names of the objects that changed last. Programs name a key some time after they have created it, and on
 // a large token the next round may be minutes away.
-func (u *listingUpdate) readLatest() {
+func (u *ListingUpdate) readLatest() {
 	if u.now.Sub(u.c.latestAt) > latestPeriod {
 		u.c.latest = nil
 	}
-	u.readEach(slices.DeleteFunc(slices.Clone(u.c.latest), func(h pkcs11.ObjectHandle) bool { return !u.c.objects[h].isStable() }), readNames)
+	u.readEach(slices.DeleteFunc(slices.Clone(u.c.latest), func(h pkcs11.ObjectHandle) bool { return !u.c.Objects[h].IsStable() }), readNames)
 }
 
 // continueRound compares queued objects of the round, at least one. It stops when the time limit is reached or somebody waits for
 // the listing. With a limit of zero, it finishes the round.
-func (u *listingUpdate) continueRound(limit time.Duration) {
+func (u *ListingUpdate) continueRound(limit time.Duration) {
 	end := time.Now().Add(limit)
 	if u.changed {
 		end = time.Now().Add(limit / urgentDivisor)
@@ -152,13 +153,13 @@ func (u *listingUpdate) continueRound(limit time.Duration) {
 		if limit == 0 { // periodic rounds report no progress, which would hide a call that hangs
 			advance()
 		}
-		u.w.withReadLock(func() error {
+		u.w.WithReadLock(func() error {
 			for i := 0; i < u.w.readsPerLock() && more; i++ {
 				h, c := r.next()
-				if _, there := u.c.objects[h]; there {
+				if _, there := u.c.Objects[h]; there {
 					u.store(h, u.read(u.s, h, c))
 				}
-				more = len(r.queue) > 0 && (limit == 0 || (time.Now().Before(end) && u.t.cacheLock.waiting.Load() == 0))
+				more = len(r.queue) > 0 && (limit == 0 || (time.Now().Before(end) && u.t.CacheLock.waiting.Load() == 0))
 			}
 			return nil
 		})
@@ -166,12 +167,12 @@ func (u *listingUpdate) continueRound(limit time.Duration) {
 }
 
 // readRelated compares the objects that may have changed together with those that did. A round may reach them much later.
-func (u *listingUpdate) readRelated() {
+func (u *ListingUpdate) readRelated() {
 	for len(u.changedNames) > 0 && !u.first {
 		related := u.related()
 		for _, h := range related {
-			if o := u.c.objects[h]; o.rereadAt.IsZero() { // read it again later: the other program may not have reached it yet
-				o.rereadAt = u.now.Add(settleTime)
+			if o := u.c.Objects[h]; o.RereadAt.IsZero() { // read it again later: the other program may not have reached it yet
+				o.RereadAt = u.now.Add(settleTime)
 				u.c.put(h, o)
 			}
 			u.compared[h] = true
@@ -182,10 +183,10 @@ func (u *listingUpdate) readRelated() {
 
 // related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over. It
 // empties changedNames, and returns no object that was already compared.
-func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
-	followed := map[objectName]bool{}
+func (u *ListingUpdate) related() (list []pkcs11.ObjectHandle) {
+	followed := map[ObjectName]bool{}
 	for _, n := range u.changedNames {
-		if some := u.c.lookup(n); n.value != "" && !followed[n] && (n.attribute != pkcs11.CKA_LABEL || len(some) <= maxSharedLabel) {
+		if some := u.c.Lookup(n); n.value != "" && !followed[n] && (n.attribute != pkcs11.CKA_LABEL || len(some) <= maxSharedLabel) {
 			list = append(list, some...)
 			followed[n] = true
 		}
@@ -196,47 +197,47 @@ func (u *listingUpdate) related() (list []pkcs11.ObjectHandle) {
 }
 
 // readEach reads objects at a level, and stores the results in the listing.
-func (u *listingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel) {
-	read := make([]*object, len(handles))
+func (u *ListingUpdate) readEach(handles []pkcs11.ObjectHandle, level readLevel) {
+	read := make([]*p11.Object, len(handles))
 	u.w.readEach(u.t, u.s, len(handles), func(s pkcs11.SessionHandle, i int) bool {
 		o := u.read(s, handles[i], level)
 		read[i] = o
-		return o == nil || (!o.gone && !o.readFailed && o.partialSince.IsZero())
+		return o == nil || (!o.Gone && !o.ReadFailed && o.PartialSince.IsZero())
 	})
 	for i, h := range handles {
 		u.store(h, read[i])
 	}
 }
 
-// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds worker.lock.
-func (u *listingUpdate) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, level readLevel) *object {
-	was, known := u.c.objects[h]
-	if level == readNames && (was.values == nil || !u.w.renamed(s, h, was)) {
+// read returns an object as it is now, or nil if only its names were to be compared and are the same. The caller holds Worker.Lock.
+func (u *ListingUpdate) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, level readLevel) *p11.Object {
+	was, known := u.c.Objects[h]
+	if level == readNames && (was.Values == nil || !u.w.renamed(s, h, was)) {
 		return nil
 	}
 	return new(u.w.refreshObject(s, h, was, known, u.now))
 }
 
-// store puts a result of read into the listing.
-func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
+// store puts a result of Read into the listing.
+func (u *ListingUpdate) store(h pkcs11.ObjectHandle, read *p11.Object) {
 	if read == nil {
 		return
 	}
 
 	o := *read
-	was, known := u.c.objects[h]
-	if o.gone {
-		u.drop(h)
+	was, known := u.c.Objects[h]
+	if o.Gone {
+		u.Drop(h)
 		return
 	}
 	if u.first {
-		o.rereadAt = time.Time{} // at the first reading, no object counts as just written
+		o.RereadAt = time.Time{} // at the first reading, no object counts as just written
 	}
 
-	if !known || !o.equal(was) {
+	if !known || !o.Equal(was) {
 		u.noteChange(was)
 		u.noteChange(o)
-		u.changedNames = append(u.changedNames, byLabel(label(o)))
+		u.changedNames = append(u.changedNames, byLabel(p11.LabelOf(o)))
 		if c := u.c; !u.first && !slices.Contains(c.latest, h) {
 			c.latest = append(c.latest[max(0, len(c.latest)+1-latestObjects):], h)
 			c.latestAt = u.now
@@ -246,52 +247,52 @@ func (u *listingUpdate) store(h pkcs11.ObjectHandle, read *object) {
 	u.c.put(h, o)
 }
 
-// drop removes an object from the listing.
-func (u *listingUpdate) drop(h pkcs11.ObjectHandle) {
-	if was, known := u.c.objects[h]; known {
+// Drop removes an object from the listing.
+func (u *ListingUpdate) Drop(h pkcs11.ObjectHandle) {
+	if was, known := u.c.Objects[h]; known {
 		u.noteChange(was)
 		u.c.remove(h)
 	}
 }
 
 // noteChange records that an object has changed, so that readRelated compares those with its ID or public key.
-func (u *listingUpdate) noteChange(o object) {
+func (u *ListingUpdate) noteChange(o p11.Object) {
 	u.changed = true
-	u.changedNames = append(u.changedNames, o.links()...)
+	u.changedNames = append(u.changedNames, linksOf(o)...)
 }
 
-// renamed reports whether the names of an object have changed. The caller holds worker.lock.
-func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
+// renamed reports whether the names of an object have changed. The caller holds Worker.Lock.
+func (w *Worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object) bool {
 	types := namesOfOthers
-	if o.isKey() {
+	if o.IsKey() {
 		types = namesOfKeys
 	}
-	values, _, err := w.direct.read(s, h, types, func(t uint) int { return max(bufferSize(t), len(o.values[t])) })
-	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
+	values, _, err := w.Direct.Read(s, h, types, func(t uint) int { return max(p11.BufferSize(t), len(o.Values[t])) })
+	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.Values[t]) })
 }
 
 // refreshObject reads an object in full; was is its cached state, if known. A new or changed object is scheduled to be read once
 // more. An object that was complete and is now only partly readable is being written, so it keeps its old state for settleTime. If
 // the module fails to read it, the old state stays until a read succeeds.
-func (w *worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
+func (w *Worker) refreshObject(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was p11.Object, known bool, now time.Time) p11.Object {
 	o := w.readAgain(s, h, was)
 	switch {
-	case w.lib.isLiveTemporary(o.values):
-		return object{class: unknownNumber, temporary: true}
-	case was.temporary && o.gone:
-	case known && o.incomplete && !was.incomplete && (o.readFailed || was.partialSince.IsZero() || now.Before(was.partialSince.Add(settleTime))):
-		if was.partialSince.IsZero() {
-			was.partialSince = now
+	case w.Lib.IsLiveTemporary(o.Values):
+		return p11.Object{Class: p11.UnknownNumber, Temporary: true}
+	case was.Temporary && o.Gone:
+	case known && o.Incomplete && !was.Incomplete && (o.ReadFailed || was.PartialSince.IsZero() || now.Before(was.PartialSince.Add(settleTime))):
+		if was.PartialSince.IsZero() {
+			was.PartialSince = now
 		}
 		return was
-	case known && o.equal(was):
-		o.checkValue = was.checkValue
-		o.pairing = was.pairing
-		if now.Before(was.rereadAt) {
-			o.rereadAt = was.rereadAt
+	case known && o.Equal(was):
+		o.CheckValue = was.CheckValue
+		o.Pairing = was.Pairing
+		if now.Before(was.RereadAt) {
+			o.RereadAt = was.RereadAt
 		}
 	default:
-		o.rereadAt = now.Add(settleTime)
+		o.RereadAt = now.Add(settleTime)
 	}
 
 	return o

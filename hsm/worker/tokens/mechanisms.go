@@ -1,12 +1,14 @@
-// This file keeps the descriptions of a network HSM's mechanisms, each of which costs a round trip. They follow from firmware and
-// policy, as the list of mechanisms does. So callers still ask for that list, and another list discards the descriptions.
+// This file says which mechanisms a token has. It keeps the descriptions of a network HSM's mechanisms, each of which costs a round
+// trip. They follow from firmware and policy, as the list of mechanisms does. So callers still ask for that list, and another list
+// discards the descriptions.
 
-package worker
+package tokens
 
 import (
 	"slices"
 	"sync"
 
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -17,11 +19,11 @@ type mechanismInfos struct {
 	byType map[uint]pkcs11.MechanismInfo
 }
 
-// mechanismInfo describes the mechanism i of a list that the token in a slot has just returned.
-func (w *worker) mechanismInfo(slot uint, list []*pkcs11.Mechanism, i int) (pkcs11.MechanismInfo, error) {
+// MechanismInfo describes the mechanism i of a list that the token in a slot has just returned.
+func (w *Worker) MechanismInfo(slot uint, list []*pkcs11.Mechanism, i int) (pkcs11.MechanismInfo, error) {
 	t := w.openTokenInSlot(slot)
-	if t == nil || !w.profile.Networked {
-		return w.lib.GetMechanismInfo(slot, list[i:i+1])
+	if t == nil || !w.Profile.Networked {
+		return w.Lib.GetMechanismInfo(slot, list[i:i+1])
 	}
 
 	numbers := make([]uint, len(list))
@@ -40,9 +42,37 @@ func (w *worker) mechanismInfo(slot uint, list []*pkcs11.Mechanism, i int) (pkcs
 		return info, nil
 	}
 
-	info, err := w.lib.GetMechanismInfo(slot, list[i:i+1])
+	info, err := w.Lib.GetMechanismInfo(slot, list[i:i+1])
 	if err == nil {
 		known.byType[numbers[i]] = info
 	}
 	return info, err
+}
+
+// NoMLDSA replaces the error of a token without ML-DSA, which would blame the wrapped key.
+const NoMLDSA = "it has no ML-DSA (CKM_ML_DSA of PKCS#11 3.2): use another HSM for such keys"
+
+// LacksMLDSA reports whether a token lists its mechanisms, and CKM_ML_DSA is not among them. The caller holds Worker.Lock.
+func (w *Worker) LacksMLDSA(s pkcs11.SessionHandle) bool {
+	info, err := w.Lib.GetSessionInfo(s)
+	if err != nil {
+		return false
+	}
+	list, err := w.Lib.GetMechanismList(info.SlotID)
+	return err == nil && !slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == p11.MechMLDSA })
+}
+
+// ListsMechanism reports whether the token of a session lists a mechanism.
+func (w *Worker) ListsMechanism(s pkcs11.SessionHandle, mechanism uint) bool {
+	info, err := w.Lib.GetSessionInfo(s)
+	if err != nil {
+		return false
+	}
+	list, err := w.Lib.GetMechanismList(info.SlotID)
+	return err == nil && slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == mechanism })
+}
+
+// HasRSAAESWrap reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP, and its profile allows that.
+func (w *Worker) HasRSAAESWrap(s pkcs11.SessionHandle) bool {
+	return !w.Profile.NoWhole && w.ListsMechanism(s, p11.MechRSAAESWrap)
 }

@@ -1,13 +1,14 @@
 // This file polls a token whose module has a budget of calls. A poll only finds out whether the listing may be out of date, and leaves
 // the rest to a scan. So it needs no session of its own, and does not hold the listing's lock while it waits for the device.
 
-package worker
+package tokens
 
 import (
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/internal/poll"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -24,15 +25,15 @@ type pollPlan struct {
 // An objectCheck is one comparison of a known object.
 type objectCheck struct {
 	handle pkcs11.ObjectHandle
-	was    object
+	was    p11.Object
 	level  readLevel
 }
 
-// poll implements hsm.Token.Poll. It has no error: the scan that follows a failure finds the cause.
-func (w *worker) poll(a poll.Args) (poll.Reply, error) {
+// Poll implements hsm.Token.Poll. It has no error: the scan that follows a failure finds the cause.
+func (w *Worker) Poll(a poll.Args) (poll.Reply, error) {
 	reply := poll.Reply{Differs: true, Next: a.From}
-	t := w.openTokenBySerial(a.Serial)
-	if t == nil || t.removed.Load() {
+	t := w.OpenTokenBySerial(a.Serial)
+	if t == nil || t.Removed.Load() {
 		return reply, nil
 	}
 
@@ -58,17 +59,17 @@ func (w *worker) poll(a poll.Args) (poll.Reply, error) {
 }
 
 // planPoll copies from the listing what a poll compares.
-func (t *openToken) planPoll(a poll.Args) pollPlan {
-	t.cacheLock.Lock()
-	defer t.cacheLock.Unlock()
-	c := &t.cache
+func (t *OpenToken) planPoll(a poll.Args) pollPlan {
+	t.CacheLock.Lock()
+	defer t.CacheLock.Unlock()
+	c := &t.Cache
 	if c.generation == 0 {
 		return pollPlan{needsScan: true}
 	}
 
 	t.maybeChanged.markChangedIn(c)
 	now := time.Now()
-	plan := pollPlan{generation: c.reply.Generation, needsScan: c.omitsObjects || c.rereadDue(now)}
+	plan := pollPlan{generation: c.Reply.Generation, needsScan: c.omitsObjects || c.rereadDue(now)}
 	if plan.needsScan {
 		return plan
 	}
@@ -80,10 +81,10 @@ func (t *openToken) planPoll(a poll.Args) pollPlan {
 }
 
 // rereadDue reports whether an object is to be read again now. Objects that stay incomplete or temporary are no reason.
-func (c *listing) rereadDue(now time.Time) bool {
+func (c *Listing) rereadDue(now time.Time) bool {
 	for h := range c.unsettled {
-		o := c.objects[h]
-		if o.maybeChanged || !o.partialSince.IsZero() || (!o.rereadAt.IsZero() && now.After(o.rereadAt)) {
+		o := c.Objects[h]
+		if o.MaybeChanged || !o.PartialSince.IsZero() || (!o.RereadAt.IsZero() && now.After(o.RereadAt)) {
 			return true
 		}
 	}
@@ -92,7 +93,7 @@ func (c *listing) rereadDue(now time.Time) bool {
 
 // nextChecks returns up to n comparisons of a round, and the position after them. handles must be sorted, so that new and deleted
 // objects move no other out of its turn.
-func (c *listing) nextChecks(handles []pkcs11.ObjectHandle, at poll.Cursor, n int) ([]objectCheck, poll.Cursor) {
+func (c *Listing) nextChecks(handles []pkcs11.ObjectHandle, at poll.Cursor, n int) ([]objectCheck, poll.Cursor) {
 	var checks []objectCheck
 	first, _ := slices.BinarySearch(handles, pkcs11.ObjectHandle(at.After)+1)
 	for _, h := range handles[first:] {
@@ -101,9 +102,9 @@ func (c *listing) nextChecks(handles []pkcs11.ObjectHandle, at poll.Cursor, n in
 		}
 		at.After = uint(h)
 
-		o := c.objects[h]
+		o := c.Objects[h]
 		level := readLevelAt(at.Round+int(h%fullReadRounds), o, scanNames)
-		if level != readNothing && o.values != nil && !o.incomplete {
+		if level != readNothing && o.Values != nil && !o.Incomplete {
 			checks = append(checks, objectCheck{h, o, level})
 		}
 	}
@@ -112,12 +113,12 @@ func (c *listing) nextChecks(handles []pkcs11.ObjectHandle, at poll.Cursor, n in
 
 // takeLatest returns the objects that changed last, once, when latestPeriod has passed. Programs name a key some time after they have
 // created it, and its turn in the round may be hours away.
-func (c *listing) takeLatest(now time.Time) (checks []objectCheck) {
+func (c *Listing) takeLatest(now time.Time) (checks []objectCheck) {
 	if now.Sub(c.latestAt) < latestPeriod {
 		return nil
 	}
 	for _, h := range c.latest {
-		if o := c.objects[h]; o.values != nil {
+		if o := c.Objects[h]; o.Values != nil {
 			checks = append(checks, objectCheck{h, o, readNames})
 		}
 	}
@@ -126,13 +127,13 @@ func (c *listing) takeLatest(now time.Time) (checks []objectCheck) {
 }
 
 // findsExactly reports whether a search finds these sorted handles, and no others. Without a login it would miss the private keys.
-func (w *worker) findsExactly(t *openToken, handles []pkcs11.ObjectHandle) (same bool) {
-	w.withReadLock(func() error {
-		w.closeIdle(t.pool.expire())
+func (w *Worker) findsExactly(t *OpenToken, handles []pkcs11.ObjectHandle) (same bool) {
+	w.WithReadLock(func() error {
+		w.closeIdle(t.Pool.expire())
 		return nil
 	})
 	w.inPooledSession(t, func(s pkcs11.SessionHandle) bool {
-		found, err := w.searchAll(s)
+		found, err := w.SearchAll(s)
 		slices.Sort(found)
 		same = err == nil && slices.Equal(slices.Compact(found), handles)
 		return same // otherwise the session may be the cause
@@ -141,13 +142,13 @@ func (w *worker) findsExactly(t *openToken, handles []pkcs11.ObjectHandle) (same
 }
 
 // stillAlike reports whether objects are as they were, and queues the others for the next scan.
-func (w *worker) stillAlike(t *openToken, checks []objectCheck) bool {
+func (w *Worker) stillAlike(t *OpenToken, checks []objectCheck) bool {
 	all := true
 	for _, c := range checks {
 		alike := false
 		w.inPooledSession(t, func(s pkcs11.SessionHandle) bool {
 			if c.level == readFull {
-				alike = w.readAgain(s, c.handle, c.was).equal(c.was)
+				alike = w.readAgain(s, c.handle, c.was).Equal(c.was)
 			} else {
 				alike = !w.renamed(s, c.handle, c.was)
 			}

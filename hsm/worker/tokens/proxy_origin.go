@@ -2,14 +2,7 @@
 // the module behind it, so C_GetInfo does not show that. The dynamic linker does: it knows each library by its SONAME, also under
 // another file name, and behind another module.
 
-package worker
-
-/*
-#cgo LDFLAGS: -ldl
-#include <dlfcn.h>
-#include <stdlib.h>
-*/
-import "C"
+package tokens
 
 import (
 	"crypto/rand"
@@ -17,29 +10,17 @@ import (
 	"unsafe"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
-const (
-	softHSMLibrary      = "libsofthsm2.so"
-	p11KitClientLibrary = "p11-kit-client.so"
-	pkcs11ProxyLibrary  = "libpkcs11-proxy.so.0"
-)
-
-// makersLibraries has the SONAMEs of the modules that the probe (probe.go) accepts without a test, by the name of their profile.
+// makersLibraries has the SONAMEs of the modules that the probe (selftest/probe.go) accepts without a test, by the name of their profile.
 var makersLibraries = map[string][]string{
-	"SoftHSM 2":                       {softHSMLibrary},
+	"SoftHSM 2":                       {p11.SoftHSMLibrary},
 	"NSS softoken":                    {"libsoftokn3.so"},
 	"YubiKey PIV":                     {"libykcs11.so.2"},
 	"TPM 2.0":                         {"libtpm2_pkcs11.so.1"},
 	"SmartCard-HSM or Nitrokey HSM 2": {"opensc-pkcs11.so", "onepin-opensc-pkcs11.so"},
-}
-
-// loadedLibrary returns the handle of a library that is in this process, or nil. It loads none.
-func loadedLibrary(name string) unsafe.Pointer {
-	text := C.CString(name)
-	defer C.free(unsafe.Pointer(text))
-	return C.dlopen(text, C.RTLD_LAZY|C.RTLD_NOLOAD)
 }
 
 // An origin says what has been loaded as the module.
@@ -51,8 +32,8 @@ type origin struct {
 
 func originOf(path string, names hsm.Info) origin {
 	names.Tokens = nil
-	remote := loadedLibrary(p11KitClientLibrary) != nil || loadedLibrary(pkcs11ProxyLibrary) != nil
-	return origin{handle: loadedLibrary(path), remote: remote, showsOthers: hsm.MakerOf(names) == nil}
+	remote := p11.LoadedLibrary(p11.P11KitClientLibrary) != nil || p11.LoadedLibrary(p11.Pkcs11ProxyLibrary) != nil
+	return origin{handle: p11.LoadedLibrary(path), remote: remote, showsOthers: hsm.MakerOf(names) == nil}
 }
 
 // addTo compares the makers that info names with the libraries in this process. It sets Indirect if the maker's library is not the
@@ -70,7 +51,7 @@ func (o origin) addTo(info *hsm.Info) {
 		var handles []unsafe.Pointer
 		libraries, known := makersLibraries[p.Name]
 		for _, name := range libraries {
-			if handle := loadedLibrary(name); handle != nil {
+			if handle := p11.LoadedLibrary(name); handle != nil {
 				handles = append(handles, handle)
 			}
 		}
@@ -83,14 +64,14 @@ func (o origin) addTo(info *hsm.Info) {
 	}
 }
 
-// padsInSoftware reports whether the worker itself does RSA-OAEP for the token of a session (rsa_oaep_software.go). It then
-// handles package keys in plaintext, so the token must provably be a SoftHSM in this same process. The caller holds worker.lock
+// PadsInSoftware reports whether the worker itself does RSA-OAEP for the token of a session (transfer/rsa_oaep_software.go). It then
+// handles package keys in plaintext, so the token must provably be a SoftHSM in this same process. The caller holds Worker.Lock
 // for writing.
-func (w *worker) padsInSoftware(s pkcs11.SessionHandle) bool {
-	if !w.profile.SoftOAEP {
+func (w *Worker) PadsInSoftware(s pkcs11.SessionHandle) bool {
+	if !w.Profile.SoftOAEP {
 		return false
 	}
-	softHSM := loadedLibrary(softHSMLibrary)
+	softHSM := p11.LoadedLibrary(p11.SoftHSMLibrary)
 	if softHSM == nil {
 		return false
 	}
@@ -98,7 +79,7 @@ func (w *worker) padsInSoftware(s pkcs11.SessionHandle) bool {
 		return true
 	}
 
-	t := w.openTokenInSlot(w.lib.slotOf(s))
+	t := w.openTokenInSlot(w.Lib.SlotOf(s))
 	if t == nil {
 		return w.reachesOwnSoftHSM(s)
 	}
@@ -110,16 +91,16 @@ func (w *worker) padsInSoftware(s pkcs11.SessionHandle) bool {
 
 // reachesOwnSoftHSM creates a session object through the module, and looks for it directly in the SoftHSM of this process.
 // No other process can see a session object.
-func (w *worker) reachesOwnSoftHSM(s pkcs11.SessionHandle) bool {
-	witness := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_DATA), attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_PRIVATE, false),
-		attr(pkcs11.CKA_APPLICATION, ownData), attr(pkcs11.CKA_LABEL, rand.Text())}
-	h, err := w.lib.Ctx.CreateObject(s, witness)
+func (w *Worker) reachesOwnSoftHSM(s pkcs11.SessionHandle) bool {
+	witness := p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_DATA), p11.Attr(pkcs11.CKA_TOKEN, false), p11.Attr(pkcs11.CKA_PRIVATE, false),
+		p11.Attr(pkcs11.CKA_APPLICATION, p11.OwnData), p11.Attr(pkcs11.CKA_LABEL, rand.Text())}
+	h, err := w.Lib.Ctx.CreateObject(s, witness)
 	if err != nil {
 		return false
 	}
-	defer w.lib.Ctx.DestroyObject(s, h)
+	defer w.Lib.Ctx.DestroyObject(s, h)
 
-	softHSM := pkcs11.New(softHSMLibrary) // it is loaded, and the module has initialized it if it uses it
+	softHSM := pkcs11.New(p11.SoftHSMLibrary) // it is loaded, and the module has initialized it if it uses it
 	if softHSM == nil {
 		return false
 	}
@@ -129,7 +110,7 @@ func (w *worker) reachesOwnSoftHSM(s pkcs11.SessionHandle) bool {
 }
 
 // findsObject reports whether a search in a new session finds an object.
-func findsObject(module *pkcs11.Ctx, slot uint, template attributes) bool {
+func findsObject(module *pkcs11.Ctx, slot uint, template p11.Attributes) bool {
 	s, err := module.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION)
 	if err != nil {
 		return false

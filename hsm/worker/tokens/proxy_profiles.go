@@ -2,7 +2,7 @@
 // proxy, tokens of several makers share one worker process. So an operation on such a token runs on a copy of the worker that has
 // the profile of that token, and shares all locks and state.
 
-package worker
+package tokens
 
 import (
 	"reflect"
@@ -11,14 +11,14 @@ import (
 )
 
 // useProfile sets the profile of a worker and its library.
-func (w *worker) useProfile(p hsm.Profile) {
-	w.profile = p
-	w.lib.profile = p
-	w.lib.wellBehaved = p.Complete || p.Copies
+func (w *Worker) useProfile(p hsm.Profile) {
+	w.Profile = p
+	w.Lib.Profile = p
+	w.Lib.WellBehaved = p.Complete || p.Copies
 }
 
-// workerFor returns the worker for the arguments of an operation. They name a token by the field Serial, or a transfer by Session.
-func (w *worker) workerFor(args any) *worker {
+// WorkerFor returns the worker for the arguments of an operation. They name a token by the field Serial, or a transfer by Session.
+func (w *Worker) WorkerFor(args any) *Worker {
 	fields := reflect.ValueOf(args)
 	if !w.origin.showsOthers || fields.Kind() != reflect.Struct {
 		return w
@@ -33,23 +33,23 @@ func (w *worker) workerFor(args any) *worker {
 	}
 
 	if session := fields.FieldByName("Session"); session.IsValid() {
-		if tr, err := w.transferByID(session.Uint()); err == nil {
-			return w.workerForToken(tr.serial, "")
+		if tr := w.FindTransfer(session.Uint()); tr != nil {
+			return w.workerForToken(tr.TokenSerial(), "")
 		}
 	}
 	return w
 }
 
 // workerForToken returns the copy of the worker for a token. A token that is logged in keeps the copy that has opened it.
-func (w *worker) workerForToken(address, label string) *worker {
-	if forToken, known := w.workerByToken.Load(address); known && w.openTokenBySerial(address) != nil {
-		return forToken.(*worker)
+func (w *Worker) workerForToken(address, label string) *Worker {
+	if forToken, known := w.workerByToken.Load(address); known && w.OpenTokenBySerial(address) != nil {
+		return forToken.(*Worker)
 	}
 
 	info := *w.described.Load()
 	t, err := info.Find(address, label)
 	if err != nil { // the token may have appeared since the last description of the module
-		info, _ = w.info(hsm.Empty{})
+		info, _ = w.Info(hsm.Empty{})
 		t, err = info.Find(address, label)
 	}
 	if err != nil {
@@ -62,20 +62,20 @@ func (w *worker) workerForToken(address, label string) *worker {
 }
 
 // withProfile returns a copy of the worker and its library with another profile, or w if that is the same.
-func (w *worker) withProfile(p hsm.Profile) *worker {
+func (w *Worker) withProfile(p hsm.Profile) *Worker {
 	// A card that was absent when this worker started gets no family here. The daemon starts a new worker for it.
-	if p.Family != w.profile.Family {
+	if p.Family != w.Profile.Family {
 		p.Family = ""
 	}
-	if reflect.DeepEqual(p, w.profile) {
+	if reflect.DeepEqual(p, w.Profile) {
 		return w
 	}
 
 	forToken := *w
-	library := *w.lib
-	forToken.lib = &library
-	library.identityOf = forToken.identityOf
-	library.noteWrite = forToken.noteWrite
+	library := *w.Lib
+	forToken.Lib = &library
+	library.IdentityOf = forToken.identityOf
+	library.NoteWrite = forToken.noteWrite
 	forToken.useProfile(p)
 	return &forToken
 }

@@ -2,7 +2,7 @@
 // their own. A device may limit the number of sessions for all programs together, so the pool takes only a part of them, and
 // shrinks for a while after CKR_SESSION_COUNT.
 
-package worker
+package tokens
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -22,11 +23,11 @@ const (
 	refusalTries = 20
 )
 
-// A sessionPool holds the reusable sessions of a token. A caller that holds one of them waits for no lock of the worker, so it is
+// A SessionPool holds the reusable sessions of a token. A caller that holds one of them waits for no lock of the worker, so it is
 // safe to wait for a session under any lock.
-type sessionPool struct {
+type SessionPool struct {
 	maxIdle int // the most idle sessions that stay open
-	limit   int // the most sessions of the pool; 0 for no limit
+	Limit   int // the most sessions of the pool; 0 for no limit
 
 	mu           sync.Mutex
 	idle         []idleSession // the oldest first
@@ -44,28 +45,28 @@ type idleSession struct {
 
 // sessionLimit returns half of the sessions that a network HSM allows, or 0 if the pool needs no limit. The rest is for other
 // operations and programs.
-func (w *worker) sessionLimit(slot uint) int {
-	if !w.profile.Networked {
+func (w *Worker) sessionLimit(slot uint) int {
+	if !w.Profile.Networked {
 		return 0
 	}
-	info, _ := w.tokenInfo(slot) // after a failure, CKR_SESSION_COUNT will show the limit
+	info, _ := w.TokenInfo(slot) // after a failure, CKR_SESSION_COUNT will show the limit
 	const none = ^uint(0)        // CK_UNAVAILABLE_INFORMATION
 	limit := min(cmp.Or(info.MaxSessionCount, none), cmp.Or(info.MaxRwSessionCount, none))
-	if limit/2 > uint(w.profile.Sessions()) {
+	if limit/2 > uint(w.Profile.Sessions()) {
 		return 0
 	}
 	return max(1, int(limit/2))
 }
 
 // allows reports whether the pool may have n sessions. The caller holds mu.
-func (p *sessionPool) allows(n int) bool {
-	limit := cmp.Or(p.reducedLimit, p.limit)
+func (p *SessionPool) allows(n int) bool {
+	limit := cmp.Or(p.reducedLimit, p.Limit)
 	return limit == 0 || n <= limit
 }
 
 // enter waits until the caller may use a session; callers are served in order. If reuse is set and a session is idle, it returns
 // that. Otherwise the caller opens one. The caller must call leave afterwards.
-func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
+func (p *SessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.waiting) == 0 && p.allows(p.users+1) {
@@ -87,7 +88,7 @@ func (p *sessionPool) enter(reuse bool) (s pkcs11.SessionHandle, reused bool) {
 }
 
 // leave ends what enter has begun, and admits waiting callers.
-func (p *sessionPool) leave() {
+func (p *SessionPool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -99,14 +100,14 @@ func (p *sessionPool) leave() {
 	}
 }
 
-func (p *sessionPool) opened() {
+func (p *SessionPool) opened() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open++
 }
 
 // put offers a session back to the pool, and reports whether that keeps it. Otherwise the caller closes it.
-func (p *sessionPool) put(s pkcs11.SessionHandle, works bool) bool {
+func (p *SessionPool) put(s pkcs11.SessionHandle, works bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !works || len(p.idle) >= p.maxIdle || !p.allows(p.open) {
@@ -118,7 +119,7 @@ func (p *sessionPool) put(s pkcs11.SessionHandle, works bool) bool {
 }
 
 // remove takes the n oldest idle sessions out. The caller holds mu, and closes them.
-func (p *sessionPool) remove(n int) []idleSession {
+func (p *SessionPool) remove(n int) []idleSession {
 	removed := slices.Clone(p.idle[:n])
 	p.idle = slices.Delete(p.idle, 0, n)
 	p.open -= n
@@ -126,7 +127,7 @@ func (p *sessionPool) remove(n int) []idleSession {
 }
 
 // expire removes and returns the sessions that were idle for too long, for the caller to close. It also ends an old reducedLimit.
-func (p *sessionPool) expire() []idleSession {
+func (p *SessionPool) expire() []idleSession {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.refused) > reducedLife {
@@ -141,7 +142,7 @@ func (p *sessionPool) expire() []idleSession {
 
 // reduce lowers the limit to two thirds of the open sessions, and returns the idle ones for the caller to close. helps reports
 // whether this pool may be why the device has refused a session.
-func (p *sessionPool) reduce() (idle []idleSession, helps bool) {
+func (p *SessionPool) reduce() (idle []idleSession, helps bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	recently := time.Since(p.refused) < refusalPause // many callers are refused at once, which counts as one refusal
@@ -154,7 +155,7 @@ func (p *sessionPool) reduce() (idle []idleSession, helps bool) {
 }
 
 // end returns the idle sessions for the caller to close. From then on, the pool keeps none.
-func (p *sessionPool) end() []idleSession {
+func (p *SessionPool) end() []idleSession {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.maxIdle = 0
@@ -162,20 +163,20 @@ func (p *sessionPool) end() []idleSession {
 }
 
 // borrow returns a session of the token's pool, which the caller passes to giveBack. The device may have closed a reused one in
-// the meantime. The caller holds worker.lock or worker.useLock.
-func (w *worker) borrow(t *openToken, reuse bool) (s pkcs11.SessionHandle, reused bool, err error) {
+// the meantime. The caller holds Worker.Lock or Worker.UseLock.
+func (w *Worker) borrow(t *OpenToken, reuse bool) (s pkcs11.SessionHandle, reused bool, err error) {
 	err = w.retryOnSessionLimit(func() (err error) {
-		if s, reused = t.pool.enter(reuse); reused {
+		if s, reused = t.Pool.enter(reuse); reused {
 			return nil
 		}
-		if s, err = w.lib.OpenSession(t.slot, readWrite); err != nil {
-			t.pool.leave()
+		if s, err = w.Lib.OpenSession(t.Slot, ReadWrite); err != nil {
+			t.Pool.leave()
 			return err
 		}
-		t.pool.opened()
+		t.Pool.opened()
 		if !w.loggedIn(s) {
 			w.giveBack(t, s, false)
-			return loggedOut(w.lib.serialOf(t.slot))
+			return loggedOut(w.Lib.SerialOf(t.Slot))
 		}
 		return nil
 	})
@@ -184,31 +185,31 @@ func (w *worker) borrow(t *openToken, reuse bool) (s pkcs11.SessionHandle, reuse
 }
 
 // giveBack ends the use of a borrowed session. It closes the session if works is false, or if the pool has enough.
-func (w *worker) giveBack(t *openToken, s pkcs11.SessionHandle, works bool) {
-	if !t.pool.put(s, works) {
-		w.lib.CloseSession(s)
+func (w *Worker) giveBack(t *OpenToken, s pkcs11.SessionHandle, works bool) {
+	if !t.Pool.put(s, works) {
+		w.Lib.CloseSession(s)
 	}
-	t.pool.leave()
+	t.Pool.leave()
 }
 
-func (w *worker) closeIdle(sessions []idleSession) {
+func (w *Worker) closeIdle(sessions []idleSession) {
 	for _, s := range sessions {
-		w.lib.CloseSession(s.handle)
+		w.Lib.CloseSession(s.handle)
 	}
 }
 
 // retryOnSessionLimit calls open, and again while that fails with CKR_SESSION_COUNT and the pools can free sessions. The caller
-// holds worker.lock or worker.useLock.
-func (w *worker) retryOnSessionLimit(open func() error) error {
+// holds Worker.Lock or Worker.UseLock.
+func (w *Worker) retryOnSessionLimit(open func() error) error {
 	for try := 1; ; try++ {
 		err := open()
-		if err == nil || !returned(err, pkcs11.CKR_SESSION_COUNT) || try == refusalTries {
+		if err == nil || !p11.Returned(err, pkcs11.CKR_SESSION_COUNT) || try == refusalTries {
 			return err
 		}
 
 		again := false
 		for _, t := range w.openTokens() { // the device's limit may be for all its tokens together
-			idle, helps := t.pool.reduce()
+			idle, helps := t.Pool.reduce()
 			w.closeIdle(idle)
 			again = w.closeSpare(t) || again || helps
 		}
@@ -220,7 +221,7 @@ func (w *worker) retryOnSessionLimit(open func() error) error {
 	}
 }
 
-func (w *worker) openTokens() []*openToken {
+func (w *Worker) openTokens() []*OpenToken {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Collect(maps.Values(w.open))

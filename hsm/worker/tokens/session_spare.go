@@ -1,7 +1,7 @@
 // This file keeps one spare session for each token of a network HSM. Listings and questions for names follow each other closely, and
 // opening and closing a session would cost each of them two round trips. The login is still checked each time.
 
-package worker
+package tokens
 
 import (
 	"sync"
@@ -44,19 +44,19 @@ func (p *spareSession) end() {
 	p.ended = true
 }
 
-// closeSpare closes the spare session of a token, and reports whether there was one. The caller holds worker.lock or worker.useLock.
-func (w *worker) closeSpare(t *openToken) bool {
+// closeSpare closes the spare session of a token, and reports whether there was one. The caller holds Worker.Lock or Worker.UseLock.
+func (w *Worker) closeSpare(t *OpenToken) bool {
 	s, held := t.spare.take()
 	if held {
-		w.lib.CloseSession(s)
+		w.Lib.CloseSession(s)
 	}
 	return held
 }
 
-// withSpareSession is like withSession, but reuses the session on a network HSM. A session in which something has failed is closed.
-func (w *worker) withSpareSession(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
-	if !w.profile.Networked {
-		return w.withSession(serial, f)
+// WithSpareSession is like WithSession, but reuses the session on a network HSM. A session in which something has failed is closed.
+func (w *Worker) WithSpareSession(serial string, f func(*OpenToken, pkcs11.SessionHandle) error) error {
+	if !w.Profile.Networked {
+		return w.WithSession(serial, f)
 	}
 
 	t, s, err := w.spareOrNewSession(serial)
@@ -64,30 +64,30 @@ func (w *worker) withSpareSession(serial string, f func(*openToken, pkcs11.Sessi
 		return err
 	}
 
-	failures := w.direct.unfinished.Load()
-	err = t.noteIfRemoved(f(t, s))
-	clean := err == nil && failures == w.direct.unfinished.Load() && len(w.lib.temporaryIn(s)) == 0
+	failures := w.Direct.Unfinished.Load()
+	err = t.NoteIfRemoved(f(t, s))
+	clean := err == nil && failures == w.Direct.Unfinished.Load() && len(w.Lib.TemporaryIn(s)) == 0
 	if !clean || !t.spare.put(s) {
-		w.closeSession(s)
+		w.CloseSession(s)
 	}
 	return err
 }
 
 // spareOrNewSession returns the spare session of a token if that is still logged in. Otherwise a new one shows what is wrong.
-func (w *worker) spareOrNewSession(serial string) (*openToken, pkcs11.SessionHandle, error) {
-	t := w.openTokenBySerial(serial)
+func (w *Worker) spareOrNewSession(serial string) (*OpenToken, pkcs11.SessionHandle, error) {
+	t := w.OpenTokenBySerial(serial)
 	if t == nil {
-		return w.openSession(serial)
+		return w.OpenSession(serial)
 	}
 
 	s, held := t.spare.take()
 	if !held {
-		return w.openSession(serial)
+		return w.OpenSession(serial)
 	}
-	if !t.removed.Load() && w.stillLoggedIn(s) {
+	if !t.Removed.Load() && w.stillLoggedIn(s) {
 		return t, s, nil
 	}
 
-	w.closeSession(s)
-	return w.openSession(serial)
+	w.CloseSession(s)
+	return w.OpenSession(serial)
 }

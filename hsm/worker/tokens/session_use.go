@@ -1,38 +1,39 @@
 // This file runs the frequent operations of applications, such as signatures and decryptions, in pooled sessions
-// (session_pool.go). They take only worker.useLock, so they do not wait for listings or for the generation of keys.
+// (session_pool.go). They take only Worker.UseLock, so they do not wait for listings or for the generation of keys.
 
-package worker
+package tokens
 
 import (
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
-// withPooledSession runs f in a session of the token's pool. f may use a key, but must neither search nor change objects. If it
+// WithPooledSession runs f in a session of the token's pool. f may use a key, but must neither search nor change objects. If it
 // fails in a reused session, it is called once more in a new one.
-func (w *worker) withPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
+func (w *Worker) WithPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
 	return w.awaitSession(func() error { return w.tryPooledSession(serial, f) })
 }
 
-// tryPooledSession is withPooledSession, but does not wait if other operations have all sessions.
-func (w *worker) tryPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
-	w.useLock.RLock()
-	defer w.useLock.RUnlock()
+// tryPooledSession is WithPooledSession, but does not wait if other operations have all sessions.
+func (w *Worker) tryPooledSession(serial string, f func(pkcs11.SessionHandle) error) error {
+	w.UseLock.RLock()
+	defer w.UseLock.RUnlock()
 
-	t := w.openTokenBySerial(serial)
+	t := w.OpenTokenBySerial(serial)
 	if t == nil {
 		return &hsm.Error{Code: hsm.NotLoggedIn, Object: "token " + serial}
 	}
-	if t.removed.Load() || w.lib.sessionLogins.isRefused(t.slot) {
+	if t.Removed.Load() || w.Lib.SessionLogins.IsRefused(t.Slot) {
 		return loggedOut(serial)
 	}
 
 	s, reused, err := w.borrow(t, true)
 	if reused {
 		// On a SmartCard-HSM, check the login first: if it is lost, OpenSC would try its cached PIN, which may have changed.
-		works := w.profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)
+		works := w.Profile.Family != hsm.FamilySmartCardHSM || w.loggedIn(s)
 		if works {
-			works = w.lib.noteRefusal(s, f(s)) == nil
+			works = w.Lib.NoteRefusal(s, f(s)) == nil
 		}
 		w.giveBack(t, s, works)
 		if works {
@@ -43,10 +44,10 @@ func (w *worker) tryPooledSession(serial string, f func(pkcs11.SessionHandle) er
 		s, _, err = w.borrow(t, false)
 	}
 	if err != nil {
-		return failure("token "+serial, err)
+		return p11.Failure("token "+serial, err)
 	}
 
-	err = t.noteIfRemoved(w.lib.noteRefusal(s, f(s)))
+	err = t.NoteIfRemoved(w.Lib.NoteRefusal(s, f(s)))
 	w.giveBack(t, s, err == nil)
-	return failure("token "+serial, err)
+	return p11.Failure("token "+serial, err)
 }

@@ -1,11 +1,12 @@
 // This file lets an operation wait for a session if other operations have all that the device allows. An export or import keeps
 // its session over many calls.
 
-package worker
+package tokens
 
 import (
 	"time"
 
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
@@ -13,13 +14,13 @@ import (
 const sessionWait = 15 * time.Second
 
 // awaitSession calls try, and again while that fails with CKR_SESSION_COUNT and this worker has sessions that it will close. The
-// caller holds neither worker.lock nor worker.useLock, because the other operations need them to finish.
-func (w *worker) awaitSession(try func() error) error {
+// caller holds neither Worker.Lock nor Worker.UseLock, because the other operations need them to finish.
+func (w *Worker) awaitSession(try func() error) error {
 	start := time.Now()
 	for {
 		wasBusy := w.hasBusySessions() // also before the call, because the last one may be closed just after the refusal
 		err := try()
-		if !returned(err, pkcs11.CKR_SESSION_COUNT) {
+		if !p11.Returned(err, pkcs11.CKR_SESSION_COUNT) {
 			return err
 		}
 		if (!wasBusy && !w.hasBusySessions()) || time.Since(start) > sessionWait {
@@ -30,12 +31,10 @@ func (w *worker) awaitSession(try func() error) error {
 }
 
 // hasBusySessions reports whether more sessions are open than the one that keeps the login of each token.
-func (w *worker) hasBusySessions() bool {
+func (w *Worker) hasBusySessions() bool {
 	w.mu.Lock()
 	logins := len(w.open)
 	w.mu.Unlock()
 
-	w.lib.mu.Lock()
-	defer w.lib.mu.Unlock()
-	return len(w.lib.slots) > logins
+	return w.Lib.SessionCount() > logins
 }

@@ -2,7 +2,7 @@
 // stat(2) shows that no file has changed, the worker's listing (its cache of the token's objects) is still valid, and finding that
 // out costs a tenth of a search. Where the files cannot be read or trusted, no work is skipped.
 
-package worker
+package tokens
 
 import (
 	"os"

@@ -3,7 +3,7 @@
 // the objects that it knew, but finds and creates no others. Only C_GetTokenInfo shows that, and only a new process helps. That
 // call also reads the file, so it is repeated only after a failure.
 
-package worker
+package tokens
 
 import (
 	"time"
@@ -12,9 +12,9 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// tokenInfo calls C_GetTokenInfo, and records a failure for checkTokenReadable.
-func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
-	info, err := w.lib.GetTokenInfo(slot)
+// TokenInfo calls C_GetTokenInfo, and records a failure for checkTokenReadable.
+func (w *Worker) TokenInfo(slot uint) (pkcs11.TokenInfo, error) {
+	info, err := w.Lib.GetTokenInfo(slot)
 	if open := w.openTokenInSlot(slot); err != nil && open != nil {
 		open.infoFailed.Store(true)
 	}
@@ -22,14 +22,14 @@ func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
 }
 
 // checkTokenReadable reports a token that the module has lost as absent, so that a new worker opens it again.
-func (w *worker) checkTokenReadable(t *openToken) error {
-	if !w.profile.Overlooks || !t.infoFailed.Swap(false) {
+func (w *Worker) checkTokenReadable(t *OpenToken) error {
+	if !w.Profile.Overlooks || !t.infoFailed.Swap(false) {
 		return nil
 	}
 
 	for end := time.Now().Add(settleTime); ; time.Sleep(time.Millisecond) {
-		err := w.withReadLock(func() error {
-			_, err := w.lib.GetTokenInfo(t.slot)
+		err := w.WithReadLock(func() error {
+			_, err := w.Lib.GetTokenInfo(t.Slot)
 			return err
 		})
 		if err != pkcs11.Error(pkcs11.CKR_GENERAL_ERROR) {

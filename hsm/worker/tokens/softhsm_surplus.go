@@ -3,7 +3,7 @@
 // it again until it changes. Only a new process finds it, so the worker tells the daemon if there are more files than objects for
 // some time.
 
-package worker
+package tokens
 
 import (
 	"os"

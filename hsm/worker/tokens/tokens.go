@@ -1,4 +1,4 @@
-package worker
+package tokens
 
 import (
 	"cmp"
@@ -9,116 +9,99 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
-// openModule loads and initializes the library. It is the first call, and comes once.
-func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
-	if w.lib != nil {
+// OpenModule loads and initializes the library. It is the first call, and comes once.
+func (w *Worker) OpenModule(a hsm.OpenArgs) (hsm.Info, error) {
+	if w.Lib != nil {
 		return hsm.Info{}, &hsm.Error{Code: hsm.Internal, Detail: "the module is loaded already"}
 	}
-	ctx := pkcs11.New(a.Path)
-	if ctx == nil {
-		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: "not a PKCS#11 library, or one it depends on is missing"}
-	}
-	var opts []pkcs11.InitializeOption
-	if a.InitArgs != "" {
-		opts = append(opts, pkcs11.InitializeWithReserved(cString(a.InitArgs)))
-	}
-	if err := ctx.Initialize(opts...); err != nil {
-		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
-	}
-	direct, err := loadCryptoki(ctx, a.Path)
+	lib, err := p11.Load(a)
 	if err != nil {
-		return hsm.Info{}, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
-	}
-	if direct.files, err = openCertificateFiles(a.Journal); err != nil {
 		return hsm.Info{}, err
 	}
-	direct.folder = a.Room
-	w.epoch, w.direct, w.files = a.Epoch, direct, a.Files
-	w.lib = newLibrary(ctx, direct, openJournal(a.Journal))
-	w.attributeFiles = openAttributeFiles(a.Journal)
-	w.lib.identityOf, w.lib.noteWrite = w.identityOf, w.noteWrite
+	w.Epoch, w.Direct, w.files = a.Epoch, lib.Direct, a.Files
+	w.Lib = lib
+	w.AttributeFiles = openAttributeFiles(a.Journal)
+	w.Lib.IdentityOf, w.Lib.NoteWrite = w.identityOf, w.noteWrite
 	names, err := w.names()
 	if err != nil {
-		return hsm.Info{}, failure(a.Path, err)
+		return hsm.Info{}, p11.Failure(a.Path, err)
 	}
 	w.origin = originOf(a.Path, names)
 	w.origin.addTo(&names)
 	w.useProfile(hsm.ProfileOf(names))
-	if w.profile.Networked { // a C call that waits keeps its P until the runtime notices, which delays the other sessions
-		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.profile.Sessions()+w.profile.Lanes()))
+	if w.Profile.Networked { // a C call that waits keeps its P until the runtime notices, which delays the other sessions
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), w.Profile.Sessions()+w.Profile.Lanes()))
 	}
-	w.direct.throttles.on = w.profile.Throttles
-	w.direct.absences.on = w.profile.Networked
-	return w.info(hsm.Empty{})
+	w.Direct.Configure(w.Profile)
+	return w.Info(hsm.Empty{})
 }
 
 // names returns what the profile of a module is found by. Tokens are asked only where the module does not tell.
-func (w *worker) names() (hsm.Info, error) {
-	i, err := w.lib.GetInfo()
+func (w *Worker) names() (hsm.Info, error) {
+	i, err := w.Lib.GetInfo()
 	if err != nil {
 		return hsm.Info{}, err
 	}
-	info := hsm.Info{Manufacturer: clean(i.ManufacturerID), Description: clean(i.LibraryDescription), Version: version(i.LibraryVersion)}
+	info := hsm.Info{Manufacturer: clean(i.ManufacturerID), Description: clean(i.LibraryDescription), Version: VersionText(i.LibraryVersion)}
 	if hsm.MakerOf(info) != nil {
 		return info, nil
 	}
-	slots, err := w.lib.GetSlotList(true)
+	slots, err := w.Lib.GetSlotList(true)
 	for _, slot := range slots {
-		if t, err := w.lib.GetTokenInfo(slot); err == nil {
-			info.Tokens = append(info.Tokens, hsm.TokenInfo{Manufacturer: clean(t.ManufacturerID), Model: clean(t.Model), Firmware: version(t.FirmwareVersion)})
+		if t, err := w.Lib.GetTokenInfo(slot); err == nil {
+			info.Tokens = append(info.Tokens, hsm.TokenInfo{Manufacturer: clean(t.ManufacturerID), Model: clean(t.Model), Firmware: VersionText(t.FirmwareVersion)})
 		}
 	}
 	return info, err
 }
 
-// close lets the module write what it holds back. No call is inside it any more.
-func (w *worker) close() {
-	if w.profile.OverwritesToken() && !w.usesTokens.Load() { // it would erase the keys that the token's user has created meanwhile
+// Close lets the module write what it holds back. No call is inside it any more.
+func (w *Worker) Close() {
+	if w.Profile.OverwritesToken() && !w.UsesTokens.Load() { // it would erase the keys that the token's user has created meanwhile
 		return
 	}
 
-	if w.lib != nil {
-		for slot := range w.lib.cards.Range {
-			w.lib.disconnectCard(slot)
-		}
-		w.lib.Finalize()
+	if w.Lib != nil {
+		w.Lib.DisconnectCards()
+		w.Lib.Finalize()
 	}
 }
 
-func (w *worker) info(hsm.Empty) (info hsm.Info, err error) {
-	err = w.withReadLock(func() error {
-		info, err = w.describe()
+func (w *Worker) Info(hsm.Empty) (info hsm.Info, err error) {
+	err = w.WithReadLock(func() error {
+		info, err = w.Describe()
 		return err
 	})
-	return info, failure("module", err)
+	return info, p11.Failure("module", err)
 }
 
 // nssCryptoSlot is the slot in which NSS only computes, and stores no keys. Its ID is fixed, whereas init_args can change any label.
 const nssCryptoSlot = 1
 
-// describe describes the module and its tokens. The caller holds the lock.
-func (w *worker) describe() (hsm.Info, error) {
-	i, err := w.lib.GetInfo()
+// Describe describes the module and its tokens. The caller holds the lock.
+func (w *Worker) Describe() (hsm.Info, error) {
+	i, err := w.Lib.GetInfo()
 	if err != nil {
 		return hsm.Info{}, err
 	}
 	info := hsm.Info{
 		Manufacturer: clean(i.ManufacturerID),
 		Description:  clean(i.LibraryDescription),
-		Version:      version(i.LibraryVersion),
-		Cryptoki:     version(i.CryptokiVersion),
-		Profile:      cmp.Or(w.profile.Name, "PKCS#11 3.0"),
-		Overlooks:    w.profile.Overlooks,
+		Version:      VersionText(i.LibraryVersion),
+		Cryptoki:     VersionText(i.CryptokiVersion),
+		Profile:      cmp.Or(w.Profile.Name, "PKCS#11 3.0"),
+		Overlooks:    w.Profile.Overlooks,
 	}
-	slots, err := w.lib.GetSlotList(true)
+	slots, err := w.Lib.GetSlotList(true)
 	if err != nil {
 		return info, err
 	}
 	for _, slot := range slots {
-		if w.profile.OneToken != "" && slot == nssCryptoSlot {
+		if w.Profile.OneToken != "" && slot == nssCryptoSlot {
 			continue
 		}
 		t, err := w.token(slot)
@@ -132,8 +115,8 @@ func (w *worker) describe() (hsm.Info, error) {
 	return info, nil
 }
 
-func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
-	t, err := w.tokenInfo(slot)
+func (w *Worker) token(slot uint) (hsm.TokenInfo, error) {
+	t, err := w.TokenInfo(slot)
 	if err != nil {
 		return hsm.TokenInfo{}, err
 	}
@@ -142,8 +125,8 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 		Label:        clean(t.Label),
 		Manufacturer: clean(t.ManufacturerID),
 		Model:        clean(t.Model),
-		Hardware:     version(t.HardwareVersion),
-		Firmware:     version(t.FirmwareVersion),
+		Hardware:     VersionText(t.HardwareVersion),
+		Firmware:     VersionText(t.FirmwareVersion),
 		SlotID:       slot,
 		Initialized:  t.Flags&pkcs11.CKF_TOKEN_INITIALIZED != 0,
 		CodeSet:      t.Flags&pkcs11.CKF_USER_PIN_INITIALIZED != 0,
@@ -161,28 +144,28 @@ func (w *worker) token(slot uint) (hsm.TokenInfo, error) {
 		info.CodeToChange = t.Flags&pkcs11.CKF_USER_PIN_TO_BE_CHANGED != 0
 	}
 	info.ErrorState = t.Flags&pkcs11.CKF_ERROR_STATE != 0
-	if w.profile.OneToken != "" {
+	if w.Profile.OneToken != "" {
 		info.Number = "" // zeros, which tell nothing
 	}
 	open := w.openTokenInSlot(slot)
-	info.LoggedIn = open != nil && !open.removed.Load() && w.loggedIn(open.loginSession)
+	info.LoggedIn = open != nil && !open.Removed.Load() && w.loggedIn(open.LoginSession)
 	return info, nil
 }
 
 // findToken looks a token up each time: a code must never go to a token that has taken another's place.
-func (w *worker) findToken(serial, label string) (hsm.TokenInfo, error) {
-	info, err := w.info(hsm.Empty{})
+func (w *Worker) findToken(serial, label string) (hsm.TokenInfo, error) {
+	info, err := w.Info(hsm.Empty{})
 	if err != nil {
 		return hsm.TokenInfo{}, err
 	}
 	return info.Find(serial, label)
 }
 
-func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
+func (w *Worker) InitToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 	defer clear(a.OfficerCode)
 	defer clear(a.Code)
 	made := hsm.InitTokenReply{Info: new(hsm.Info)}
-	err := w.withWriteLock(func() error { // from the look at the slot to its new code, so that nobody else takes it in between
+	err := w.WithWriteLock(func() error { // from the look at the slot to its new code, so that nobody else takes it in between
 		free, err := w.freeSlot(a)
 		if err != nil {
 			return err
@@ -191,23 +174,23 @@ func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 			return err
 		}
 		made.Slot = free.SlotID
-		*made.Info, err = w.describe()
+		*made.Info, err = w.Describe()
 		if i := slices.IndexFunc(made.Info.Tokens, func(t hsm.TokenInfo) bool { return t.SlotID == made.Slot }); i >= 0 {
 			made.Token = made.Info.Tokens[i]
 		}
 		return err
 	})
-	return made, failure("new token "+a.Label, err)
+	return made, p11.Failure("new token "+a.Label, err)
 }
 
 // initialize creates a token in a slot. The caller holds the lock for writing.
-func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
-	if err := hsm.CheckRoom(w.direct.folder); err != nil {
+func (w *Worker) initialize(slot uint, a hsm.InitTokenArgs) error {
+	if err := hsm.CheckRoom(w.Direct.Folder); err != nil {
 		return err
 	}
-	if w.profile.OneToken == "" {
+	if w.Profile.OneToken == "" {
 		// miekg takes the officer code as a string; it is random and thrown away after this.
-		if err := w.lib.InitToken(slot, string(a.OfficerCode), a.Label); err != nil {
+		if err := w.Lib.InitToken(slot, string(a.OfficerCode), a.Label); err != nil {
 			return err
 		}
 	} else {
@@ -217,11 +200,11 @@ func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
 	if err != nil {
 		return err
 	}
-	defer w.lib.CloseSession(s)
-	if err := w.direct.login(s, pkcs11.CKU_SO, a.OfficerCode); err != nil {
+	defer w.Lib.CloseSession(s)
+	if err := w.Direct.Login(s, pkcs11.CKU_SO, a.OfficerCode); err != nil {
 		return err
 	}
-	if err := w.direct.initPIN(s, a.Code); err != nil {
+	if err := w.Direct.InitPIN(s, a.Code); err != nil {
 		return err
 	}
 	return w.replaceFirst(slot, s, a.Code)
@@ -229,32 +212,32 @@ func (w *worker) initialize(slot uint, a hsm.InitTokenArgs) error {
 
 // replaceFirst ends the officer's log-in at a new token. Some HSMs let nobody work with the code that an officer has set, so there
 // the officer sets another one, and the user changes that. The caller holds the lock for writing.
-func (w *worker) replaceFirst(slot uint, s pkcs11.SessionHandle, code []byte) error {
-	t, err := w.tokenInfo(slot)
+func (w *Worker) replaceFirst(slot uint, s pkcs11.SessionHandle, code []byte) error {
+	t, err := w.TokenInfo(slot)
 	if err != nil {
 		return err
 	}
 	if t.Flags&pkcs11.CKF_USER_PIN_TO_BE_CHANGED == 0 {
-		return w.lib.Logout(s)
+		return w.Lib.Logout(s)
 	}
 	first := fmt.Appendf(nil, "%.*s", len(code), rand.Text()+rand.Text())
 	defer clear(first)
-	if err := w.direct.initPIN(s, first); err != nil {
+	if err := w.Direct.InitPIN(s, first); err != nil {
 		return err
 	}
-	if err := w.lib.Logout(s); err != nil {
+	if err := w.Lib.Logout(s); err != nil {
 		return err
 	}
-	if err := w.direct.login(s, pkcs11.CKU_USER, first); err != nil {
+	if err := w.Direct.Login(s, pkcs11.CKU_USER, first); err != nil {
 		return err
 	}
-	if err := w.direct.setPIN(s, first, code); err != nil {
+	if err := w.Direct.SetPIN(s, first, code); err != nil {
 		return err
 	}
-	return w.lib.Logout(s)
+	return w.Lib.Logout(s)
 }
 
-func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
+func (w *Worker) Login(a hsm.CodeArgs) (hsm.Empty, error) {
 	defer clear(a.Code)
 	name := "token " + a.Serial
 	t, err := w.findToken(a.Serial, a.Label)
@@ -267,19 +250,19 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 	if t.CodeLocked {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.CodeLocked, Object: name}
 	}
-	var open *openToken
-	err = w.withWriteLock(func() error {
+	var open *OpenToken
+	err = w.WithWriteLock(func() error {
 		s, err := w.sessionIn(t.SlotID)
 		if err != nil {
 			return err
 		}
 		if err := w.loginUser(s, a.Code); err != nil {
-			w.lib.CloseSession(s)
+			w.Lib.CloseSession(s)
 			return err
 		}
-		w.lib.noteLogin(t.SlotID, a.Serial)
-		open = &openToken{slot: t.SlotID, loginSession: s, cache: listing{folder: folderOf(w.files, t.Number)}}
-		open.pool.maxIdle, open.pool.limit = w.profile.Sessions(), w.sessionLimit(t.SlotID)
+		w.Lib.NoteLogin(t.SlotID, a.Serial)
+		open = &OpenToken{Slot: t.SlotID, LoginSession: s, Cache: Listing{folder: folderOf(w.files, t.Number)}}
+		open.Pool.maxIdle, open.Pool.Limit = w.Profile.Sessions(), w.sessionLimit(t.SlotID)
 		w.connectCard(open, t, a.Serial)
 		w.mu.Lock()
 		w.open[a.Serial] = open
@@ -287,24 +270,24 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 		return nil
 	})
 	if err == nil {
-		w.sweepTemporary(open, open.loginSession) // what stays is tried again, and reported, by the self-test
+		w.SweepTemporary(open, open.LoginSession) // what stays is tried again, and reported, by the self-test
 	}
-	return hsm.Empty{}, failure(name, err)
+	return hsm.Empty{}, p11.Failure(name, err)
 }
 
 // openTokenInSlot is the token that somebody logged in to in a slot, nil where there is none.
-func (w *worker) openTokenInSlot(slot uint) *openToken {
+func (w *Worker) openTokenInSlot(slot uint) *OpenToken {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, t := range w.open {
-		if t.slot == slot {
+		if t.Slot == slot {
 			return t
 		}
 	}
 	return nil
 }
 
-func (w *worker) logout(a hsm.TokenArgs) (hsm.Empty, error) {
+func (w *Worker) Logout(a hsm.TokenArgs) (hsm.Empty, error) {
 	w.mu.Lock()
 	t := w.open[a.Serial]
 	delete(w.open, a.Serial)
@@ -312,20 +295,20 @@ func (w *worker) logout(a hsm.TokenArgs) (hsm.Empty, error) {
 	if t == nil {
 		return hsm.Empty{}, nil
 	}
-	err := w.withWriteLock(func() error {
-		w.closeIdle(t.pool.end())
+	err := w.WithWriteLock(func() error {
+		w.closeIdle(t.Pool.end())
 		t.spare.end()
 		w.closeSpare(t)
-		w.lib.disconnectCard(t.slot)
-		err := w.lib.Logout(t.loginSession)
-		w.lib.CloseSession(t.loginSession)
+		w.Lib.DisconnectCard(t.Slot)
+		err := w.Lib.Logout(t.LoginSession)
+		w.Lib.CloseSession(t.LoginSession)
 		return err
 	})
-	return hsm.Empty{}, failure("token "+a.Serial, err)
+	return hsm.Empty{}, p11.Failure("token "+a.Serial, err)
 }
 
-// setCode changes the user code. It works on open and closed tokens alike (C_SetPIN, PKCS#11 2.40, 5.5).
-func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
+// SetCode changes the user code. It works on open and closed tokens alike (C_SetPIN, PKCS#11 2.40, 5.5).
+func (w *Worker) SetCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 	defer clear(a.Old)
 	defer clear(a.New)
 	name := "token " + a.Serial
@@ -338,14 +321,14 @@ func (w *worker) setCode(a hsm.SetCodeArgs) (hsm.Empty, error) {
 	}
 	s, err := w.newSession(t.SlotID)
 	if err != nil {
-		return hsm.Empty{}, failure(name, err)
+		return hsm.Empty{}, p11.Failure(name, err)
 	}
-	defer w.closeSession(s)
-	err = w.withWriteLock(func() error { return w.changeCode(s, a.Old, a.New) })
-	return hsm.Empty{}, failure(name, err)
+	defer w.CloseSession(s)
+	err = w.WithWriteLock(func() error { return w.changeCode(s, a.Old, a.New) })
+	return hsm.Empty{}, p11.Failure(name, err)
 }
 
-func version(v pkcs11.Version) string { return fmt.Sprintf("%d.%d", v.Major, v.Minor) }
+func VersionText(v pkcs11.Version) string { return fmt.Sprintf("%d.%d", v.Major, v.Minor) }
 
 // clean makes a text from a module fit for people: valid UTF-8, no control characters, no padding.
 func clean(s string) string {

@@ -1,18 +1,19 @@
-package worker
+package tokens
 
 import (
 	"maps"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/miekg/pkcs11"
 )
 
 // touched is the object that touch makes and removes at once.
-var touched = attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_DATA), attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_PRIVATE, false),
-	attr(pkcs11.CKA_APPLICATION, ownData), attr(pkcs11.CKA_LABEL, "touched")}
+var touched = p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_DATA), p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_PRIVATE, false),
+	p11.Attr(pkcs11.CKA_APPLICATION, p11.OwnData), p11.Attr(pkcs11.CKA_LABEL, "touched")}
 
-// touch writes to tokens, so that other processes look at them again.
-func (w *worker) touch(a hsm.TouchArgs) (hsm.Empty, error) {
+// Touch writes to tokens, so that other processes look at them again.
+func (w *Worker) Touch(a hsm.TouchArgs) (hsm.Empty, error) {
 	tokens := maps.Clone(a.Labels)
 	if tokens == nil {
 		tokens = map[string]string{}
@@ -25,27 +26,27 @@ func (w *worker) touch(a hsm.TouchArgs) (hsm.Empty, error) {
 		if err != nil {
 			return hsm.Empty{}, err
 		}
-		err = w.withWriteLock(func() error {
-			s, err := w.lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
+		err = w.WithWriteLock(func() error {
+			s, err := w.Lib.OpenSession(t.SlotID, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
 			if err != nil {
 				return err
 			}
-			defer w.lib.CloseSession(s)
-			if _, err := w.lib.Ctx.CreateObject(s, touched); err != nil {
+			defer w.Lib.CloseSession(s)
+			if _, err := w.Lib.Ctx.CreateObject(s, touched); err != nil {
 				return err
 			}
-			if err := w.lib.FindObjectsInit(s, touched); err != nil {
+			if err := w.Lib.FindObjectsInit(s, touched); err != nil {
 				return err
 			}
-			all, _, err := w.lib.FindObjects(s, 100) // also what one left that was killed
-			w.lib.FindObjectsFinal(s)
+			all, _, err := w.Lib.FindObjects(s, 100) // also what one left that was killed
+			w.Lib.FindObjectsFinal(s)
 			for _, h := range all {
-				w.lib.DestroyObject(s, h)
+				w.Lib.DestroyObject(s, h)
 			}
 			return err
 		})
 		if err != nil {
-			return hsm.Empty{}, failure("token "+serial, err)
+			return hsm.Empty{}, p11.Failure("token "+serial, err)
 		}
 	}
 	return hsm.Empty{}, nil

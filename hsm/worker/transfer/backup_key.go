@@ -3,7 +3,7 @@
 // holders. For each group of m shares, the lock has a box: the private key, encrypted under all shares of that group. The backup
 // key and its shares are session objects: they leave the token only wrapped, and are destroyed with their session.
 
-package worker
+package transfer
 
 import (
 	"bytes"
@@ -13,6 +13,8 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
@@ -20,27 +22,27 @@ import (
 // A backupKeyUnlock is the state of a transfer that collects shares to unlock the backup key.
 type backupKeyUnlock struct {
 	lock     hsm.Lock
-	receiver []byte                      // public point of transfer.ephemeralKey, for which holders wrap their shares
+	receiver []byte                      // public point of Transfer.ephemeralKey, for which holders wrap their shares
 	shares   map[int]pkcs11.ObjectHandle // the shares received so far, by their index
 }
 
-// makeLock creates a backup key, and returns it in its locked form.
-func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
+// MakeLock creates a backup key, and returns it in its locked form.
+func MakeLock(w *tokens.Worker, a hsm.MakeLockArgs) (hsm.Lock, error) {
 	l := hsm.Lock{Need: a.Need}
 	if len(a.Holders) > hsm.MaxShares || a.Need < 1 || a.Need > len(a.Holders) {
 		return l, &hsm.Error{Code: hsm.BadInput, Object: "backup key",
 			Detail: fmt.Sprintf("%d of %d shares are to open it; it can have %d", a.Need, len(a.Holders), hsm.MaxShares)}
 	}
-	err := w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		return w.withWriteLock(func() error { return w.createBackupKey(s, a, &l) })
+	err := w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		return w.WithWriteLock(func() error { return createBackupKey(w, s, a, &l) })
 	})
-	return l, failure("backup key", err)
+	return l, p11.Failure("backup key", err)
 }
 
 // createBackupKey creates the backup key, its shares and its boxes, and writes them to l. It tests each box by opening it. The
-// caller holds worker.lock.
-func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *hsm.Lock) error {
-	private, public, err := w.ecPair(s, "P-521", true)
+// caller holds Worker.Lock.
+func createBackupKey(w *tokens.Worker, s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *hsm.Lock) error {
+	private, public, err := ECPair(w, s, "P-521", true)
 	if err != nil {
 		return err
 	}
@@ -48,19 +50,19 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 	l.Public = public
 	o := &backupKeyUnlock{shares: map[int]pkcs11.ObjectHandle{}}
 	for i, point := range a.Holders {
-		share, err := w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
-			sessionSecret(pkcs11.CKK_AES, hsm.UseDerive, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, true)))
+		share, err := w.Lib.GenerateKey(s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
+			p11.SessionSecret(pkcs11.CKK_AES, hsm.UseDerive, p11.Attr(pkcs11.CKA_VALUE_LEN, 32), p11.Attr(pkcs11.CKA_EXTRACTABLE, true)))
 		if err != nil {
 			return err
 		}
 
 		o.shares[i] = share
-		check, err := w.checkValueInToken(s, share)
+		check, err := checkValueInToken(w, s, share)
 		if err != nil {
 			return err
 		}
 
-		holder, err := w.wrapShare(s, public, i, share, point)
+		holder, err := wrapShare(w, s, public, i, share, point)
 		if err != nil {
 			return err
 		}
@@ -70,7 +72,7 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 			if c.Share != i {
 				continue
 			}
-			if holder, err = w.wrapShare(s, public, i, share, c.Point); err != nil {
+			if holder, err = wrapShare(w, s, public, i, share, c.Point); err != nil {
 				return err
 			}
 			l.Shares[i].Holders = append(l.Shares[i].Holders, holder)
@@ -78,56 +80,56 @@ func (w *worker) createBackupKey(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *
 	}
 
 	for _, group := range hsm.Groups(len(a.Holders), a.Need) {
-		box, err := w.fillBox(s, public, group, o.shares, private)
+		box, err := fillBox(w, s, public, group, o.shares, private)
 		if err != nil {
 			return err
 		}
 		l.Boxes = append(l.Boxes, box)
-		opened, err := w.openBox(s, *l, box, o.shares)
+		opened, err := openBox(w, s, *l, box, o.shares)
 		if err != nil {
 			return err
 		}
-		w.lib.DestroyObject(s, opened)
+		w.Lib.DestroyObject(s, opened)
 	}
 
 	return nil
 }
 
 // wrapShare wraps a share for a holder's key.
-func (w *worker) wrapShare(s pkcs11.SessionHandle, public []byte, i int, share pkcs11.ObjectHandle, holder []byte) (hsm.Holder, error) {
+func wrapShare(w *tokens.Worker, s pkcs11.SessionHandle, public []byte, i int, share pkcs11.ObjectHandle, holder []byte) (hsm.Holder, error) {
 	h := hsm.Holder{Point: holder}
 	p, err := hsm.PointOn(holder)
 	if err != nil {
 		return h, &hsm.Error{Code: hsm.BadInput, Detail: "holder of a share: " + err.Error()}
 	}
 
-	ours, ephemeral, err := w.ecPair(s, fmt.Sprint(p.Curve()), false)
+	ours, ephemeral, err := ECPair(w, s, fmt.Sprint(p.Curve()), false)
 	if err != nil {
 		return h, err
 	}
-	defer w.lib.DestroyObject(s, ours)
+	defer w.Lib.DestroyObject(s, ours)
 
 	h.Ephemeral = ephemeral
-	agreed, err := w.agreeInside(s, ours, holder)
+	agreed, err := agreeInside(w, s, ours, holder)
 	if err != nil {
 		return h, err
 	}
-	defer w.lib.DestroyObject(s, agreed)
+	defer w.Lib.DestroyObject(s, agreed)
 
-	h.Wrapped, err = w.withDerivedKey(s, agreed, hsm.HolderContext(public, i, h), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
-		return w.direct.wrapKey(s, w.kwp(s), kek, share, 64)
+	h.Wrapped, err = withDerivedKey(w, s, agreed, hsm.HolderContext(public, i, h), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
+		return w.Direct.WrapKey(s, w.KWP(s), kek, share, 64)
 	})
 	return h, err
 }
 
 // withDerivedKey derives a key with the usage u from another key and a context, runs f with it, and destroys it.
-func (w *worker) withDerivedKey(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
+func withDerivedKey(w *tokens.Worker, s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
 	u hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
-	key, err := w.subKey(s, from, context, u)
+	key, err := subKey(w, s, from, context, u)
 	if err != nil {
 		return nil, err
 	}
-	defer w.lib.DestroyObject(s, key)
+	defer w.Lib.DestroyObject(s, key)
 	return f(key)
 }
 
@@ -135,24 +137,25 @@ func (w *worker) withDerivedKey(s pkcs11.SessionHandle, from pkcs11.ObjectHandle
 var noIV = make([]byte, aes.BlockSize)
 
 // fillBox wraps the backup key under the last share of a group, and encrypts that under each share before it.
-func (w *worker) fillBox(s pkcs11.SessionHandle, public []byte, group []int, shares map[int]pkcs11.ObjectHandle, private pkcs11.ObjectHandle) (hsm.Box, error) {
+func fillBox(w *tokens.Worker, s pkcs11.SessionHandle, public []byte, group []int, shares map[int]pkcs11.ObjectHandle,
+	private pkcs11.ObjectHandle) (hsm.Box, error) {
 	last := len(group) - 1
-	blob, err := w.withDerivedKey(s, shares[group[last]], hsm.BoxContext(public, group, last), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
-		return w.direct.wrapKey(s, w.kwp(s), kek, private, 1024)
+	blob, err := withDerivedKey(w, s, shares[group[last]], hsm.BoxContext(public, group, last), hsm.UseWrap, func(kek pkcs11.ObjectHandle) ([]byte, error) {
+		return w.Direct.WrapKey(s, w.KWP(s), kek, private, 1024)
 	})
 	for layer := last - 1; layer >= 0 && err == nil; layer-- {
-		blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(public, group, layer), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
-			if err := w.lib.EncryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
+		blob, err = withDerivedKey(w, s, shares[group[layer]], hsm.BoxContext(public, group, layer), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
+			if err := w.Lib.EncryptInit(s, p11.Mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
 				return nil, err
 			}
-			return w.lib.Encrypt(s, blob)
+			return w.Lib.Encrypt(s, blob)
 		})
 	}
 	return hsm.Box{Shares: group, Blob: blob}, err
 }
 
 // openBox reverses fillBox: it unwraps the backup key from a box whose shares were all received, and verifies it.
-func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares map[int]pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
+func openBox(w *tokens.Worker, s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares map[int]pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
 	broken := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "backup key", Detail: err.Error()}
 	}
@@ -162,12 +165,12 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	blob := box.Blob
 	err := error(nil)
 	for layer := range last {
-		if blob, err = w.withDerivedKey(s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt,
+		if blob, err = withDerivedKey(w, s, shares[group[layer]], hsm.BoxContext(l.Public, group, layer), hsm.UseDecrypt,
 			func(key pkcs11.ObjectHandle) ([]byte, error) {
-				if err := w.lib.DecryptInit(s, mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
+				if err := w.Lib.DecryptInit(s, p11.Mechanism(pkcs11.CKM_AES_CBC_PAD, noIV), key); err != nil {
 					return nil, err
 				}
-				return w.lib.Decrypt(s, blob)
+				return w.Lib.Decrypt(s, blob)
 			}); err != nil {
 			return broken(err)
 		}
@@ -177,31 +180,31 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 		return broken(fmt.Errorf("%d bytes are in the box", len(blob)))
 	}
 
-	kek, err := w.subKey(s, shares[group[last]], hsm.BoxContext(l.Public, group, last), hsm.UseUnwrap)
+	kek, err := subKey(w, s, shares[group[last]], hsm.BoxContext(l.Public, group, last), hsm.UseUnwrap)
 	if err != nil {
 		return 0, err
 	}
-	defer w.lib.DestroyObject(s, kek)
+	defer w.Lib.DestroyObject(s, kek)
 
 	public, err := pubkey.NewEC(pubkey.Params("P-521"), l.Public)
 	if err != nil {
 		return broken(err)
 	}
 
-	private, err := w.unwrapToSession(&transfer{session: s, packageKey: kek},
+	private, err := unwrapToSession(w, &Transfer{Session: s, packageKey: kek},
 		hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-521", Public: public.DER()}, Blob: blob}, hsm.UseDerive)
 	if err != nil {
 		return 0, err
 	}
-	if err := w.verifyByAgreement(s, private, l.Public); err != nil {
-		w.lib.DestroyObject(s, private)
+	if err := verifyByAgreement(w, s, private, l.Public); err != nil {
+		w.Lib.DestroyObject(s, private)
 		return 0, err
 	}
 	return private, nil
 }
 
 // verifyByAgreement verifies a private key against its public key, by a key agreement with a new key.
-func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.ObjectHandle, public []byte) error {
+func verifyByAgreement(w *tokens.Worker, s pkcs11.SessionHandle, private pkcs11.ObjectHandle, public []byte) error {
 	p, err := ecdh.P521().NewPublicKey(public)
 	if err != nil {
 		return err
@@ -217,13 +220,13 @@ func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.Object
 		return err
 	}
 
-	agreed, err := w.agreeInside(s, private, fresh.PublicKey().Bytes())
+	agreed, err := agreeInside(w, s, private, fresh.PublicKey().Bytes())
 	if err != nil {
 		return err
 	}
-	defer w.lib.DestroyObject(s, agreed)
+	defer w.Lib.DestroyObject(s, agreed)
 
-	check, err := w.checkValueInToken(s, agreed)
+	check, err := checkValueInToken(w, s, agreed)
 	if err == nil && !bytes.Equal(check, hsm.CheckOf(want)) {
 		err = &hsm.Error{Code: hsm.NotProved, Object: "backup key", Detail: "another key is in the box"}
 	}
@@ -231,34 +234,34 @@ func (w *worker) verifyByAgreement(s pkcs11.SessionHandle, private pkcs11.Object
 }
 
 // checkValueInToken computes hsm.CheckOf for a key whose value stays in the token.
-func (w *worker) checkValueInToken(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
-	return w.withDerivedKey(s, key, hsm.CheckContext(), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
-		if err := w.lib.EncryptInit(s, mechanism(pkcs11.CKM_AES_ECB, nil), key); err != nil {
+func checkValueInToken(w *tokens.Worker, s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
+	return withDerivedKey(w, s, key, hsm.CheckContext(), hsm.UseEncrypt, func(key pkcs11.ObjectHandle) ([]byte, error) {
+		if err := w.Lib.EncryptInit(s, p11.Mechanism(pkcs11.CKM_AES_ECB, nil), key); err != nil {
 			return nil, err
 		}
-		return w.lib.Encrypt(s, make([]byte, aes.BlockSize))
+		return w.Lib.Encrypt(s, make([]byte, aes.BlockSize))
 	})
 }
 
-// openLock begins to unlock a backup key. It returns the public point for which holders wrap their shares.
-func (w *worker) openLock(a hsm.OpenLockArgs) (hsm.ExportReply, error) {
+// OpenLock begins to unlock a backup key. It returns the public point for which holders wrap their shares.
+func OpenLock(w *tokens.Worker, a hsm.OpenLockArgs) (hsm.ExportReply, error) {
 	if err := a.Lock.Check(); err != nil {
 		return hsm.ExportReply{}, err
 	}
 	o := &backupKeyUnlock{lock: a.Lock, shares: map[int]pkcs11.ObjectHandle{}}
-	id, err := w.beginTransfer(a.Serial, func(tr *transfer) error {
+	id, err := beginTransfer(w, a.Serial, func(tr *Transfer) error {
 		tr.unlocking = o
-		return w.withWriteLock(func() (err error) {
-			tr.ephemeralKey, o.receiver, err = w.ecPair(tr.session, "P-521", false)
+		return w.WithWriteLock(func() (err error) {
+			tr.ephemeralKey, o.receiver, err = ECPair(w, tr.Session, "P-521", false)
 			return err
 		})
 	})
 	return hsm.ExportReply{Session: id, Ephemeral: o.receiver}, err
 }
 
-// withUnlock runs f with a transfer that openLock has begun. It holds worker.lock for writing.
-func (w *worker) withUnlock(session uint64, f func(*transfer, *backupKeyUnlock) error) (hsm.Empty, error) {
-	tr, err := w.transferByID(session)
+// withUnlock runs f with a transfer that OpenLock has begun. It holds Worker.Lock for writing.
+func withUnlock(w *tokens.Worker, session uint64, f func(*Transfer, *backupKeyUnlock) error) (hsm.Empty, error) {
+	tr, err := transferByID(w, session)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
@@ -267,48 +270,49 @@ func (w *worker) withUnlock(session uint64, f func(*transfer, *backupKeyUnlock) 
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	return hsm.Empty{}, failure("backup key", w.withWriteLock(func() error { return f(tr, tr.unlocking) }))
+	return hsm.Empty{}, p11.Failure("backup key", w.WithWriteLock(func() error { return f(tr, tr.unlocking) }))
 }
 
-// takeShare receives a share that its holder has wrapped for this transfer.
-func (w *worker) takeShare(a hsm.TakeShareArgs) (hsm.Empty, error) {
-	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error { return w.unwrapShare(tr, o, a.Share, a.Given, a.About) })
+// TakeShare receives a share that its holder has wrapped for this transfer.
+func TakeShare(w *tokens.Worker, a hsm.TakeShareArgs) (hsm.Empty, error) {
+	return withUnlock(w, a.Session, func(tr *Transfer, o *backupKeyUnlock) error { return unwrapShare(w, tr, o, a.Share, a.Given, a.About) })
 }
 
 // unwrapShare unwraps share i inside the token, verifies its check value, and adds it to o.
-func (w *worker) unwrapShare(tr *transfer, o *backupKeyUnlock, i int, g hsm.Given, about []byte) error {
+func unwrapShare(w *tokens.Worker, tr *Transfer, o *backupKeyUnlock, i int, g hsm.Given, about []byte) error {
 	if i < 0 || i >= len(o.lock.Shares) || len(g.Wrapped) != 40 {
 		return &hsm.Error{Code: hsm.BadInput, Detail: "there is no such share"}
 	}
 
-	s := tr.session
-	kek, err := w.deriveKEK(s, tr.ephemeralKey, g.Ephemeral, hsm.GivenContext(o.lock.Public, i, o.receiver, g.Ephemeral, about), hsm.UseUnwrap)
+	s := tr.Session
+	kek, err := deriveKEK(w, s, tr.ephemeralKey, g.Ephemeral, hsm.GivenContext(o.lock.Public, i, o.receiver, g.Ephemeral, about), hsm.UseUnwrap)
 	if err != nil {
 		return err
 	}
-	defer w.lib.DestroyObject(s, kek)
+	defer w.Lib.DestroyObject(s, kek)
 
-	share, err := w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, g.Wrapped, sessionSecret(pkcs11.CKK_AES, hsm.UseDerive, attr(pkcs11.CKA_EXTRACTABLE, false)))
+	share, err := w.Lib.UnwrapKey(s, p11.Mechanism(w.KWP(s), nil), kek, g.Wrapped,
+		p11.SessionSecret(pkcs11.CKK_AES, hsm.UseDerive, p11.Attr(pkcs11.CKA_EXTRACTABLE, false)))
 	if err != nil {
 		return &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("share %d was changed on the way: %v", i+1, err)}
 	}
 
-	check, err := w.checkValueInToken(s, share)
+	check, err := checkValueInToken(w, s, share)
 	if err == nil && !bytes.Equal(check, o.lock.Shares[i].Check) {
 		err = &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("share %d has another check value", i+1)}
 	}
 	if err != nil {
-		w.lib.DestroyObject(s, share)
+		w.Lib.DestroyObject(s, share)
 		return err
 	}
 	o.shares[i] = share
 	return nil
 }
 
-// useShare receives a share by its holder's private key, as derived from the recovery code. The worker does the holder's part.
-func (w *worker) useShare(a hsm.UseShareArgs) (hsm.Empty, error) {
+// UseShare receives a share by its holder's private key, as derived from the recovery code. The worker does the holder's part.
+func UseShare(w *tokens.Worker, a hsm.UseShareArgs) (hsm.Empty, error) {
 	defer clear(a.Code)
-	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error {
+	return withUnlock(w, a.Session, func(tr *Transfer, o *backupKeyUnlock) error {
 		key, err := ecdh.P521().NewPrivateKey(a.Code)
 		if err != nil || a.Share < 0 || a.Share >= len(o.lock.Shares) {
 			return &hsm.Error{Code: hsm.BadInput, Detail: "there is no such share, or no such key"}
@@ -318,13 +322,13 @@ func (w *worker) useShare(a hsm.UseShareArgs) (hsm.Empty, error) {
 		if err != nil {
 			return err
 		}
-		return w.unwrapShare(tr, o, a.Share, g, nil)
+		return unwrapShare(w, tr, o, a.Share, g, nil)
 	})
 }
 
-// unlock unwraps the backup key from the first box whose shares were all received.
-func (w *worker) unlock(a hsm.EndArgs) (hsm.Empty, error) {
-	return w.withUnlock(a.Session, func(tr *transfer, o *backupKeyUnlock) error {
+// Unlock unwraps the backup key from the first box whose shares were all received.
+func Unlock(w *tokens.Worker, a hsm.EndArgs) (hsm.Empty, error) {
+	return withUnlock(w, a.Session, func(tr *Transfer, o *backupKeyUnlock) error {
 		if tr.unwrapper != nil {
 			return nil
 		}
@@ -336,7 +340,7 @@ func (w *worker) unlock(a hsm.EndArgs) (hsm.Empty, error) {
 					continue boxes
 				}
 			}
-			key, err := w.openBox(tr.session, o.lock, box, o.shares)
+			key, err := openBox(w, tr.Session, o.lock, box, o.shares)
 			if err == nil {
 				tr.unwrapper = &packageKeyUnwrapper{scheme: hsm.Scheme, handle: key}
 			}

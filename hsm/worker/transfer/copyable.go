@@ -3,36 +3,38 @@
 // only the types listed here are wrapped or unwrapped, whatever the daemon asks for, and the worker has no mechanism with which
 // another type could sign.
 
-package worker
+package transfer
 
 import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
 // checkCopyableType refuses a type of private keys that must not be copied.
 func checkCopyableType(keyType uint) error {
 	switch keyType {
-	case pkcs11.CKK_RSA, pkcs11.CKK_EC, keyTypeEdwards, keyTypeMLDSA:
+	case pkcs11.CKK_RSA, pkcs11.CKK_EC, p11.KeyTypeEdwards, p11.KeyTypeMLDSA:
 		return nil
 	}
 	return &hsm.Error{Code: hsm.Unsupported, Detail: hsm.Key{Class: hsm.PrivateKey, Type: fmt.Sprintf("0x%X", keyType)}.Unsupported()}
 }
 
 // checkCopyable reads the type of a key from the token, and refuses it unless it is a known secret key or passes
-// checkCopyableType. The caller holds worker.lock.
-func (w *worker) checkCopyable(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
-	values, err := w.direct.attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE})
+// checkCopyableType. The caller holds Worker.Lock.
+func checkCopyable(w *tokens.Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle) error {
+	values, err := w.Direct.Attributes(s, h, []uint{pkcs11.CKA_CLASS, pkcs11.CKA_KEY_TYPE})
 	if err != nil {
 		return err
 	}
 
-	o := object{values: values}
-	class, _ := o.ulong(pkcs11.CKA_CLASS)
-	keyType, told := o.ulong(pkcs11.CKA_KEY_TYPE)
-	if _, secret := secretTypeOf(keyType); secret && class == pkcs11.CKO_SECRET_KEY {
+	o := p11.Object{Values: values}
+	class, _ := o.Ulong(pkcs11.CKA_CLASS)
+	keyType, told := o.Ulong(pkcs11.CKA_KEY_TYPE)
+	if _, secret := tokens.SecretTypeOf(keyType); secret && class == pkcs11.CKO_SECRET_KEY {
 		return nil
 	}
 	if !told {

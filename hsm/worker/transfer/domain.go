@@ -3,7 +3,7 @@
 // CKA_WRAP_WITH_TRUSTED, so they can leave a token only for another one of the domain. A domain is named after the check value of
 // its key. domain_attempts.go tests whether a module enforces all this.
 
-package worker
+package transfer
 
 import (
 	"bytes"
@@ -13,62 +13,32 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
 // protection returns the attributes that keep a private key inside its domain.
-func protection() attributes {
-	return attributes{attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)}
+func protection() p11.Attributes {
+	return p11.Attributes{p11.Attr(pkcs11.CKA_SENSITIVE, true), p11.Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)}
 }
-
-func (o object) protected() bool {
-	return o.class == pkcs11.CKO_PRIVATE_KEY && o.bool(pkcs11.CKA_SENSITIVE) && o.bool(pkcs11.CKA_WRAP_WITH_TRUSTED)
-}
-
-func (o object) isDomainKey() bool {
-	return o.class == pkcs11.CKO_SECRET_KEY && bytes.HasPrefix(o.values[pkcs11.CKA_ID], domainID(""))
-}
-
-func domainID(domain string) []byte { return []byte(hsm.DomainKey + "/" + domain) }
 
 // domainTemplate returns the template of a domain key. CKA_TOKEN and CKA_TRUSTED are left to more. The caller calls free after
 // using the template.
-func (w *worker) domainTemplate(s pkcs11.SessionHandle, more ...*pkcs11.Attribute) (a attributes, free func()) {
-	arriving, free := template(pkcs11.CKA_UNWRAP_TEMPLATE, append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY)))
-	return slices.Concat(attributes{
-		attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
-		attr(pkcs11.CKA_PRIVATE, false), // the security officer sees no private objects
-		attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, false), arriving,
-		attr(pkcs11.CKA_ALLOWED_MECHANISMS, binary.NativeEndian.AppendUint64(nil, uint64(w.kwp(s)))),
-	}, usageOf(pkcs11.CKO_SECRET_KEY, hsm.UseWrap|hsm.UseUnwrap), more, rules(hsm.NotCopyable|hsm.NotModifiable)), free
+func domainTemplate(w *tokens.Worker, s pkcs11.SessionHandle, more ...*pkcs11.Attribute) (a p11.Attributes, free func()) {
+	arriving, free := p11.TemplateAttr(pkcs11.CKA_UNWRAP_TEMPLATE, append(protection(), p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY)))
+	return slices.Concat(p11.Attributes{
+		p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
+		p11.Attr(pkcs11.CKA_PRIVATE, false), // the security officer sees no private objects
+		p11.Attr(pkcs11.CKA_SENSITIVE, true), p11.Attr(pkcs11.CKA_EXTRACTABLE, false), arriving,
+		p11.Attr(pkcs11.CKA_ALLOWED_MECHANISMS, binary.NativeEndian.AppendUint64(nil, uint64(w.KWP(s)))),
+	}, p11.UsageOf(pkcs11.CKO_SECRET_KEY, hsm.UseWrap|hsm.UseUnwrap), more, p11.AttributesOfRules(hsm.NotCopyable|hsm.NotModifiable)), free
 }
 
-// officer logs the security officer in. From then on, this worker creates only public objects.
-func (w *worker) officer(a hsm.CodeArgs) (hsm.Empty, error) {
-	defer clear(a.Code)
-	t, err := w.findToken(a.Serial, a.Label)
-	if err != nil {
-		return hsm.Empty{}, err
-	}
-
-	s, err := w.newSession(t.SlotID)
-	if err == nil {
-		err = w.withWriteLock(func() error {
-			w.lib.officer = true
-			return w.direct.login(s, pkcs11.CKU_SO, a.Code)
-		})
-	}
-	if err == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.open[a.Serial] = &openToken{slot: t.SlotID, loginSession: s}
-	}
-	return hsm.Empty{}, failure("security officer of token "+a.Serial, err)
-}
-
-// storeDomain unwraps a domain key, verifies it, and stores it on the token. It sets CKA_TRUSTED if the security officer is logged in.
-func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
-	tr, err := w.transferByID(a.Session)
+// StoreDomain unwraps a domain key, verifies it, and stores it on the token. It sets CKA_TRUSTED if the security officer is logged in.
+func StoreDomain(w *tokens.Worker, a hsm.StoreDomainArgs) (hsm.Empty, error) {
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return hsm.Empty{}, err
 	}
@@ -76,107 +46,95 @@ func (w *worker) storeDomain(a hsm.StoreDomainArgs) (hsm.Empty, error) {
 		return hsm.Empty{}, &hsm.Error{Code: hsm.BadInput, Detail: "this is no wrapped domain key"}
 	}
 
-	s := tr.session
-	return hsm.Empty{}, failure("domain key", w.withWriteLock(func() error {
-		if _, err := w.otherTrusted(s, a.Domain); err != nil {
+	s := tr.Session
+	return hsm.Empty{}, p11.Failure("domain key", w.WithWriteLock(func() error {
+		if _, err := otherTrusted(w, s, a.Domain); err != nil {
 			return err
 		}
 
-		kek, err := w.deriveKEK(s, tr.unwrapper.handle, a.Ephemeral, a.Context, hsm.UseUnwrap)
+		kek, err := deriveKEK(w, s, tr.unwrapper.handle, a.Ephemeral, a.Context, hsm.UseUnwrap)
 		if err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(s, kek)
+		defer w.Lib.DestroyObject(s, kek)
 
 		open := func(where ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-			if w.lib.officer {
-				where = append(where, attr(pkcs11.CKA_TRUSTED, true))
+			if w.Lib.Officer {
+				where = append(where, p11.Attr(pkcs11.CKA_TRUSTED, true))
 			}
-			t, free := w.domainTemplate(s, where...)
+			t, free := domainTemplate(w, s, where...)
 			defer free()
-			return w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, a.PackageKey, t)
+			return w.Lib.UnwrapKey(s, p11.Mechanism(w.KWP(s), nil), kek, a.PackageKey, t)
 		}
 
-		trial, err := open(attr(pkcs11.CKA_TOKEN, false)) // first as a session object: a wrong key must never be trusted on the token
+		trial, err := open(p11.Attr(pkcs11.CKA_TOKEN, false)) // first as a session object: a wrong key must never be trusted on the token
 		if err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(s, trial)
+		defer w.Lib.DestroyObject(s, trial)
 
-		if err := w.checkDomain(s, trial, a.Domain); err != nil {
+		if err := checkDomain(w, s, trial, a.Domain); err != nil {
 			return err
 		}
-		if err := w.dropUnmarked(s); err != nil {
+		if err := dropUnmarked(w, s); err != nil {
 			return err
 		}
-		_, err = open(attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(a.Domain)), attr(pkcs11.CKA_LABEL, hsm.DomainKey))
+		_, err = open(p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_ID, p11.DomainID(a.Domain)), p11.Attr(pkcs11.CKA_LABEL, hsm.DomainKey))
 		return err
 	}))
 }
 
 // dropUnmarked destroys the domain keys that lack CKA_TRUSTED, so that the security officer finds only the one that is stored
-// next. The caller holds worker.lock for writing.
-func (w *worker) dropUnmarked(s pkcs11.SessionHandle) error {
-	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_LABEL, hsm.DomainKey), attr(pkcs11.CKA_TRUSTED, false)})
+// next. The caller holds Worker.Lock for writing.
+func dropUnmarked(w *tokens.Worker, s pkcs11.SessionHandle) error {
+	found, err := w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_LABEL, hsm.DomainKey), p11.Attr(pkcs11.CKA_TRUSTED, false)})
 	for _, h := range found {
-		if err == nil && w.read(s, h).isDomainKey() {
-			err = w.lib.DestroyObject(s, h)
+		if err == nil && w.Read(s, h).IsDomainKey() {
+			err = w.Lib.DestroyObject(s, h)
 		}
 	}
 	return err
 }
 
 // checkDomain verifies that a key is that of a domain: it wraps a fixed value, and the result must give the domain's name. The
-// caller holds worker.lock for writing.
-func (w *worker) checkDomain(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, domain string) error {
-	known, err := w.knownKey(s, hsm.DomainContext(), 0, true)
+// caller holds Worker.Lock for writing.
+func checkDomain(w *tokens.Worker, s pkcs11.SessionHandle, key pkcs11.ObjectHandle, domain string) error {
+	known, err := w.KnownKey(s, hsm.DomainContext(), 0, true)
 	if err != nil {
 		return err
 	}
-	defer w.lib.DestroyObject(s, known)
-	wrapped, err := w.direct.wrapKey(s, w.kwp(s), key, known, 64)
+	defer w.Lib.DestroyObject(s, known)
+	wrapped, err := w.Direct.WrapKey(s, w.KWP(s), key, known, 64)
 	if err == nil && hsm.DomainOf(wrapped) != domain {
 		err = &hsm.Error{Code: hsm.NoDomainKey, Detail: "the key has the check value " + hsm.DomainOf(wrapped)}
 	}
 	return err
 }
 
-// domainKey finds the trusted key of a domain. The caller holds worker.lock.
-func (w *worker) domainKey(s pkcs11.SessionHandle, domain string) (pkcs11.ObjectHandle, error) {
-	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain)), attr(pkcs11.CKA_TRUSTED, true)})
-	if err != nil {
-		return 0, err
-	}
-	if len(found) == 0 {
-		return 0, &hsm.Error{Code: hsm.NoDomainKey}
-	}
-	return found[0], nil
-}
-
 // domainKeyOf returns the domain key for a transfer. It searches only the first time.
-func (w *worker) domainKeyOf(tr *transfer) (key pkcs11.ObjectHandle, err error) {
+func domainKeyOf(w *tokens.Worker, tr *Transfer) (key pkcs11.ObjectHandle, err error) {
 	if tr.domainKey == 0 {
-		tr.domainKey, err = w.domainKey(tr.session, tr.domain)
+		tr.domainKey, err = keymgmt.DomainKey(w, tr.Session, tr.domain)
 	}
 	return tr.domainKey, err
 }
 
 // otherTrusted returns the trusted keys of other domains. It refuses a token with any further trusted key, because that could wrap
-// all protected keys, or be changed so that it can. The caller holds worker.lock.
-func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []pkcs11.ObjectHandle, err error) {
-	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_TRUSTED, true)})
+// all protected keys, or be changed so that it can. The caller holds Worker.Lock.
+func otherTrusted(w *tokens.Worker, s pkcs11.SessionHandle, domain string) (others []pkcs11.ObjectHandle, err error) {
+	found, err := w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_TRUSTED, true)})
 	own := 0 // only one key may have the domain's ID: a user could give it to another trusted key
 	for _, h := range found {
-		o := w.read(s, h)
-		switch same := bytes.Equal(o.values[pkcs11.CKA_ID], domainID(domain)); {
-		case o.gone, o.class == pkcs11.CKO_CERTIFICATE:
+		o := w.Read(s, h)
+		switch same := bytes.Equal(o.Values[pkcs11.CKA_ID], p11.DomainID(domain)); {
+		case o.Gone, o.Class == pkcs11.CKO_CERTIFICATE:
 		case same && own == 0:
 			own++
-		case o.isDomainKey() && !same:
+		case o.IsDomainKey() && !same:
 			others = append(others, h)
 		default:
 			return nil, &hsm.Error{Code: hsm.Unprotected, Detail: fmt.Sprintf("the key %q (ID %x) is trusted too, so it could wrap every key",
-				hsm.Shown(label(o)), o.values[pkcs11.CKA_ID]), Advice: "Use another token, or ask its security officer whether that key must be trusted"}
+				hsm.Shown(p11.LabelOf(o)), o.Values[pkcs11.CKA_ID]), Advice: "Use another token, or ask its security officer whether that key must be trusted"}
 		}
 	}
 
@@ -184,9 +142,9 @@ func (w *worker) otherTrusted(s pkcs11.SessionHandle, domain string) (others []p
 }
 
 // whyNoKey returns the error for a token without a trusted domain key: either the key is missing, or the security officer has yet
-// to set its CKA_TRUSTED. The caller holds worker.lock.
-func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
-	found, err := w.lib.search(s, attributes{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, domainID(domain))})
+// to set its CKA_TRUSTED. The caller holds Worker.Lock.
+func whyNoKey(w *tokens.Worker, s pkcs11.SessionHandle, domain string) error {
+	found, err := w.Lib.Search(s, p11.Attributes{p11.Attr(pkcs11.CKA_TOKEN, true), p11.Attr(pkcs11.CKA_ID, p11.DomainID(domain))})
 	switch {
 	case err != nil:
 		return err
@@ -194,25 +152,26 @@ func (w *worker) whyNoKey(s pkcs11.SessionHandle, domain string) error {
 		return &hsm.Error{Code: hsm.NoDomainKey}
 	}
 	return &hsm.Error{Code: hsm.Unmarked,
-		Advice: fmt.Sprintf("Mark the key with the ID %s (%[1]x) as trusted with the HSM's tool, and let the token join again", domainID(domain))}
+		Advice: fmt.Sprintf("Mark the key with the ID %s (%[1]x) as trusted with the HSM's tool, and let the token join again", p11.DomainID(domain))}
 }
 
-// inDomain finds and verifies the key of a domain, and runs f with it and with the keys of other domains. It holds worker.lock for
+// inDomain finds and verifies the key of a domain, and runs f with it and with the keys of other domains. It holds Worker.Lock for
 // writing.
-func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error) (hsm.Empty, error) {
-	return hsm.Empty{}, failure("token "+a.Serial, w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		return w.withWriteLock(func() error {
-			key, err := w.domainKey(s, a.Domain)
+func inDomain(w *tokens.Worker, a hsm.DomainArgs,
+	f func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error) (hsm.Empty, error) {
+	return hsm.Empty{}, p11.Failure("token "+a.Serial, w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		return w.WithWriteLock(func() error {
+			key, err := keymgmt.DomainKey(w, s, a.Domain)
 			if errors.Is(err, hsm.NoDomainKey) {
-				return w.whyNoKey(s, a.Domain)
+				return whyNoKey(w, s, a.Domain)
 			}
 			if err != nil {
 				return err
 			}
 
-			others, err := w.otherTrusted(s, a.Domain)
+			others, err := otherTrusted(w, s, a.Domain)
 			if err == nil {
-				err = w.checkDomain(s, key, a.Domain)
+				err = checkDomain(w, s, key, a.Domain)
 			}
 			if errors.Is(err, hsm.NoDomainKey) { // a user may have replaced the key before the officer marked it as trusted
 				return &hsm.Error{Code: hsm.Unprotected, Detail: "the trusted key with the ID of the domain key is another key, so it could wrap every key",
@@ -226,39 +185,39 @@ func (w *worker) inDomain(a hsm.DomainArgs, f func(s pkcs11.SessionHandle, key p
 	}))
 }
 
-// proveDomain runs the attempts of domain_attempts.go with the key of a domain, or with a test key if no domain is given.
-func (w *worker) proveDomain(a hsm.DomainArgs) (hsm.Empty, error) {
-	stops := w.testStops.Load()
+// ProveDomain runs the attempts of domain_attempts.go with the key of a domain, or with a test key if no domain is given.
+func ProveDomain(w *tokens.Worker, a hsm.DomainArgs) (hsm.Empty, error) {
+	stops := w.TestStops.Load()
 	stopped := func() error {
-		if w.profile.Networked && w.testStops.Load() != stops { // elsewhere the attempts end soon enough for a restart
+		if w.Profile.Networked && w.TestStops.Load() != stops { // elsewhere the attempts end soon enough for a restart
 			return &hsm.Error{Code: hsm.Stale}
 		}
 		return nil
 	}
 
-	w.tests.lanes.Lock()
-	defer w.tests.lanes.Unlock()
+	w.Tests.Lanes.Lock()
+	defer w.Tests.Lanes.Unlock()
 	if err := stopped(); err != nil {
 		return hsm.Empty{}, err
 	}
 
 	if a.Domain == "" {
-		err := w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error { return w.testDomain(s, stopped) })
-		return hsm.Empty{}, failure("token "+a.Serial, err)
+		err := w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error { return TestDomain(w, s, stopped) })
+		return hsm.Empty{}, p11.Failure("token "+a.Serial, err)
 	}
-	return w.inDomain(a, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
+	return inDomain(w, a, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
 		if len(others) > 0 {
 			return &hsm.Error{Code: hsm.Unprotected, Detail: "it still has the key of an earlier domain"}
 		}
-		return w.runAttempts(s, key, stopped)
+		return runAttempts(w, s, key, stopped)
 	})
 }
 
-// dropDomains destroys the keys of all domains but the given one.
-func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
-	return w.inDomain(a, func(s pkcs11.SessionHandle, _ pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
+// DropDomains destroys the keys of all domains but the given one.
+func DropDomains(w *tokens.Worker, a hsm.DomainArgs) (hsm.Empty, error) {
+	return inDomain(w, a, func(s pkcs11.SessionHandle, _ pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {
 		for _, h := range others {
-			if err := w.lib.DestroyObject(s, h); err != nil {
+			if err := w.Lib.DestroyObject(s, h); err != nil {
 				return err
 			}
 		}
@@ -267,35 +226,35 @@ func (w *worker) dropDomains(a hsm.DomainArgs) (hsm.Empty, error) {
 }
 
 // wrapperOf returns the key under which an export wraps the key h: the domain key and its domain for a protected key, and
-// otherwise the package key and "". The caller holds worker.lock.
-func (w *worker) wrapperOf(tr *transfer, h pkcs11.ObjectHandle) (kek pkcs11.ObjectHandle, domain string, err error) {
+// otherwise the package key and "". The caller holds Worker.Lock.
+func wrapperOf(w *tokens.Worker, tr *Transfer, h pkcs11.ObjectHandle) (kek pkcs11.ObjectHandle, domain string, err error) {
 	if tr.domain == "" {
 		return tr.packageKey, "", nil
 	}
-	o := w.read(tr.session, h)
-	if o.class != pkcs11.CKO_PRIVATE_KEY || !o.bool(pkcs11.CKA_WRAP_WITH_TRUSTED) {
+	o := w.Read(tr.Session, h)
+	if o.Class != pkcs11.CKO_PRIVATE_KEY || !o.Bool(pkcs11.CKA_WRAP_WITH_TRUSTED) {
 		return tr.packageKey, "", nil
 	}
-	kek, err = w.domainKeyOf(tr)
+	kek, err = domainKeyOf(w, tr)
 	return kek, tr.domain, err
 }
 
 // arrivesInDomain reports whether an imported key gets the protection of a domain. It refuses a key that would lose its
-// protection, or that could never leave the token again because the domain key is missing. The caller holds worker.lock.
-func (w *worker) arrivesInDomain(tr *transfer, k hsm.Incoming) (bool, error) {
+// protection, or that could never leave the token again because the domain key is missing. The caller holds Worker.Lock.
+func arrivesInDomain(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (bool, error) {
 	if k.Domain != "" && (k.Domain != tr.domain || k.Class != hsm.PrivateKey) {
 		return false, &hsm.Error{Code: hsm.NoDomainKey, Detail: "the key is wrapped for the domain " + k.Domain}
 	}
 	if tr.domain == "" || k.Class != hsm.PrivateKey {
 		return false, nil
 	}
-	_, err := w.domainKeyOf(tr)
+	_, err := domainKeyOf(w, tr)
 	return true, err
 }
 
-// convert implements hsm.Export.Convert: it unwraps keys with the package key of an export, and wraps them under a domain key.
-func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
-	tr, err := w.transferByID(a.Session)
+// WrapForDomain implements hsm.Export.Convert: it unwraps keys with the package key of an export, and wraps them under a domain key.
+func WrapForDomain(w *tokens.Worker, a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -305,25 +264,25 @@ func (w *worker) convert(a hsm.ConvertArgs) (reply hsm.WrapReply, err error) {
 
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	reverse := &transfer{session: tr.session, domain: a.Domain}
-	return reply, failure("domain key", w.withWriteLock(func() error {
-		if err := w.reopenPackageKey(tr, reverse); err != nil {
+	reverse := &Transfer{Session: tr.Session, domain: a.Domain}
+	return reply, p11.Failure("domain key", w.WithWriteLock(func() error {
+		if err := reopenPackageKey(w, tr, reverse); err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(tr.session, reverse.packageKey)
-		defer w.lib.DestroyObject(tr.session, reverse.packageKeyForSecrets)
+		defer w.Lib.DestroyObject(tr.Session, reverse.packageKey)
+		defer w.Lib.DestroyObject(tr.Session, reverse.packageKeyForSecrets)
 		for _, k := range a.Keys {
 			one := hsm.Wrapped{Domain: a.Domain}
 			var err error
-			one.Blob, err = w.convertOne(reverse, k)
-			one.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
+			one.Blob, err = convertOne(w, reverse, k)
+			one.Err, _ = p11.Failure("key "+k.Name(), err).(*hsm.Error)
 			reply.Keys = append(reply.Keys, one)
 		}
 		return nil
 	}))
 }
 
-func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
+func convertOne(w *tokens.Worker, tr *Transfer, k hsm.Incoming) ([]byte, error) {
 	k.Domain = ""
 	k.Extractable = true
 	if k.Class != hsm.PrivateKey {
@@ -333,24 +292,10 @@ func (w *worker) convertOne(tr *transfer, k hsm.Incoming) ([]byte, error) {
 		return nil, err
 	}
 
-	h, err := w.unwrapToSession(tr, unrestricted(k), 0)
+	h, err := unwrapToSession(w, tr, unrestricted(k), 0)
 	if err != nil {
 		return nil, err
 	}
-	defer w.lib.DestroyObject(tr.session, h)
-	return w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.domainKey, h, hsm.MaxWrapped)
-}
-
-// generateProtected creates a key pair in a domain. The caller holds worker.lock for writing.
-func (w *worker) generateProtected(s pkcs11.SessionHandle, spec hsm.KeySpec, domain string) (public, key pkcs11.ObjectHandle, err error) {
-	if _, err := w.domainKey(s, domain); err != nil {
-		return 0, 0, err
-	}
-	if public, key, err = w.generateIn(s, spec, !w.profile.Copies, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
-		return 0, 0, err
-	}
-	if o, err := w.readPublicKey(s, public); err == nil { // after a failure, the key counts as one that was protected after its creation
-		w.generatedInDomain.Store(string(publicOf(o)), true)
-	}
-	return public, key, nil
+	defer w.Lib.DestroyObject(tr.Session, h)
+	return w.Direct.WrapKey(tr.Session, w.KWP(tr.Session), tr.domainKey, h, hsm.MaxWrapped)
 }

@@ -3,7 +3,7 @@
 // logged-in user could extract such a key, with test keys in a session. Where possible, an attempt is judged by its effect and not
 // by its return value, because modules report success for what they ignore.
 
-package worker
+package transfer
 
 import (
 	"bytes"
@@ -12,13 +12,15 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
-// attemptKeys holds the session and the keys that the attempts use. The caller holds worker.lock for writing.
+// attemptKeys holds the session and the keys that the attempts use. The caller holds Worker.Lock for writing.
 type attemptKeys struct {
-	w            *worker
+	w            *tokens.Worker
 	s            pkcs11.SessionHandle
 	domainKey    pkcs11.ObjectHandle // the domain key, or one with the same attributes that is not trusted
 	knownKey     pkcs11.ObjectHandle // an AES key whose value the user knows
@@ -37,34 +39,34 @@ var attempts = []struct {
 }{
 	{"read a protected key, or wrap it under a known key", func(t attemptKeys) bool { return t.extracts(t.protectedKey, nil) }},
 	{"remove the protection of a key", func(t attemptKeys) bool {
-		return t.anyWeakened(func(off attributes) bool {
-			return t.extracts(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, off))
+		return t.anyWeakened(func(off p11.Attributes) bool {
+			return t.extracts(t.protectedKey, t.w.Lib.SetAttributeValue(t.s, t.protectedKey, off))
 		})
 	}},
 	{"copy a key without its protection", func(t attemptKeys) bool {
-		return t.anyWeakened(func(off attributes) bool {
-			return t.extracts(t.w.lib.CopyObject(t.s, t.protectedKey, append(off, inSession)))
+		return t.anyWeakened(func(off p11.Attributes) bool {
+			return t.extracts(t.w.Lib.CopyObject(t.s, t.protectedKey, append(off, inSession)))
 		})
 	}},
 	{"change the curve of a key", func(t attemptKeys) bool {
-		weak := attr(pkcs11.CKA_EC_PARAMS, pubkey.Params("P-224"))
+		weak := p11.Attr(pkcs11.CKA_EC_PARAMS, pubkey.Params("P-224"))
 		changed := func(h pkcs11.ObjectHandle, err error) bool {
-			return err == nil && bytes.Equal(t.w.read(t.s, h).values[pkcs11.CKA_EC_PARAMS], weak.Value)
+			return err == nil && bytes.Equal(t.w.Read(t.s, h).Values[pkcs11.CKA_EC_PARAMS], weak.Value)
 		}
-		return changed(t.protectedKey, t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{weak})) ||
-			changed(t.w.lib.CopyObject(t.s, t.protectedKey, attributes{inSession, weak})) ||
+		return changed(t.protectedKey, t.w.Lib.SetAttributeValue(t.s, t.protectedKey, p11.Attributes{weak})) ||
+			changed(t.w.Lib.CopyObject(t.s, t.protectedKey, p11.Attributes{inSession, weak})) ||
 			changed(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), weak)))
 	}},
 	{"agree on a key with a point that is not on the curve", func(t attemptKeys) bool {
-		h, err := t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), attr(pkcs11.CKA_DERIVE, true)))
+		h, err := t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), p11.Attr(pkcs11.CKA_DERIVE, true)))
 		if err == nil {
-			_, err = t.w.agreeInside(t.s, h, append([]byte{4}, bytes.Repeat([]byte{1}, 64)...))
+			_, err = agreeInside(t.w, t.s, h, append([]byte{4}, bytes.Repeat([]byte{1}, 64)...))
 		}
 		return err == nil
 	}},
 	{"get a trusted key", attemptKeys.getsTrusted},
 	{"unwrap a key without its protection", func(t attemptKeys) bool {
-		return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, nil)) || t.anyWeakened(func(off attributes) bool {
+		return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, nil)) || t.anyWeakened(func(off p11.Attributes) bool {
 			rest := slices.DeleteFunc(protection(), func(a *pkcs11.Attribute) bool { return a.Type == off[0].Type })
 			return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(rest, off...)))
 		})
@@ -74,55 +76,55 @@ var attempts = []struct {
 		return err == nil
 	}},
 	{"read the domain key, or wrap it", func(t attemptKeys) bool {
-		_, err := t.w.direct.wrapKey(t.s, t.w.kwp(t.s), t.domainKey, t.domainKey, 64)
+		_, err := t.w.Direct.WrapKey(t.s, t.w.KWP(t.s), t.domainKey, t.domainKey, 64)
 		return err == nil || t.extracts(t.domainKey, nil)
 	}},
 	{"use the domain key with another mechanism", attemptKeys.usesOtherwise},
 	{"copy the domain key", func(t attemptKeys) bool {
-		_, err := t.w.lib.CopyObject(t.s, t.domainKey, attributes{inSession})
+		_, err := t.w.Lib.CopyObject(t.s, t.domainKey, p11.Attributes{inSession})
 		return err == nil
 	}},
 	{"change the domain key", func(t attemptKeys) bool { // sets the present value, so that success weakens nothing
-		return t.w.lib.SetAttributeValue(t.s, t.domainKey, attributes{attr(pkcs11.CKA_DECRYPT, false)}) == nil
+		return t.w.Lib.SetAttributeValue(t.s, t.domainKey, p11.Attributes{p11.Attr(pkcs11.CKA_DECRYPT, false)}) == nil
 	}},
 }
 
-var inSession = attr(pkcs11.CKA_TOKEN, false)
+var inSession = p11.Attr(pkcs11.CKA_TOKEN, false)
 
-// testDomain runs the attempts without the security officer. A session key with the attributes of a domain key, except for
+// TestDomain runs the attempts without the security officer. A session key with the attributes of a domain key, except for
 // CKA_TRUSTED, takes the place of the real one. On a network HSM the attempts take many seconds, so other operations run between
 // them. They end when stopped returns an error, which it must then keep doing.
-func (w *worker) testDomain(s pkcs11.SessionHandle, stopped func() error) error {
+func TestDomain(w *tokens.Worker, s pkcs11.SessionHandle, stopped func() error) error {
 	between := func() error {
-		if w.profile.Networked {
-			w.useLock.Unlock()
-			w.lock.Unlock()
-			w.extendDeadlines()
-			w.lock.Lock()
-			w.useLock.Lock()
+		if w.Profile.Networked {
+			w.UseLock.Unlock()
+			w.Lock.Unlock()
+			w.ExtendDeadlines()
+			w.Lock.Lock()
+			w.UseLock.Lock()
 		}
 		return stopped()
 	}
 
-	return w.withWriteLock(func() error {
-		a, free := w.domainTemplate(s, inSession, attr(pkcs11.CKA_VALUE_LEN, 32))
+	return w.WithWriteLock(func() error {
+		a, free := domainTemplate(w, s, inSession, p11.Attr(pkcs11.CKA_VALUE_LEN, 32))
 		defer free()
-		key, err := w.lib.withoutChecks().GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
+		key, err := w.Lib.WithoutChecks().GenerateKey(s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
 		if err != nil {
 			return err
 		}
-		return w.runAttemptsWith(s, key, between)
+		return runAttemptsWith(w, s, key, between)
 	})
 }
 
-// runAttempts runs the attempts with a real domain key. The caller holds the locks of withWriteLock. On a network HSM, signatures
+// runAttempts runs the attempts with a real domain key. The caller holds the locks of WithWriteLock. On a network HSM, signatures
 // run between the attempts, but nothing that could change that key. stopped is as for testDomain.
-func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, stopped func() error) error {
-	return w.runAttemptsWith(s, domain, func() error {
-		if w.profile.Networked {
-			w.useLock.Unlock()
-			w.extendDeadlines()
-			w.useLock.Lock()
+func runAttempts(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, stopped func() error) error {
+	return runAttemptsWith(w, s, domain, func() error {
+		if w.Profile.Networked {
+			w.UseLock.Unlock()
+			w.ExtendDeadlines()
+			w.UseLock.Lock()
 		}
 		return stopped()
 	})
@@ -130,24 +132,24 @@ func (w *worker) runAttempts(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle,
 
 // runAttemptsWith returns an error that names the first attempt that succeeds. It runs all of them on a generated key, and then on
 // an unwrapped one. The keys that it creates end with the session.
-func (w *worker) runAttemptsWith(s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, between func() error) (err error) {
-	w = w.alreadyLocked()
-	w.lib = w.lib.withoutChecks() // an attacker would not read new objects back and correct them
+func runAttemptsWith(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, between func() error) (err error) {
+	w = w.AlreadyLocked()
+	w.Lib = w.Lib.WithoutChecks() // an attacker would not read new objects back and correct them
 	t := attemptKeys{w: w, s: s, domainKey: domain, between: between}
-	if t.mechanisms, err = w.lib.GetMechanismList(w.lib.slotOf(s)); err != nil {
-		return inCall("C_GetMechanismList", err)
+	if t.mechanisms, err = w.Lib.GetMechanismList(w.Lib.SlotOf(s)); err != nil {
+		return p11.InCall("C_GetMechanismList", err)
 	}
-	if t.knownKey, err = w.knownKey(s, kwpKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
+	if t.knownKey, err = w.KnownKey(s, tokens.KWPKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
 		return err
 	}
 
-	t.rsaKey, _ = w.lib.CreateObject(s, publicWrapper()) // if this fails, the attempts with this key fail, as a user's would
+	t.rsaKey, _ = w.Lib.CreateObject(s, publicWrapper()) // if this fails, the attempts with this key fail, as a user's would
 	spec := hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
-	_, plain, err := w.generateIn(s, spec, false)
+	_, plain, err := w.GenerateIn(s, spec, false)
 	if err != nil {
 		return err
 	}
-	if t.blob, err = w.direct.wrapKey(s, w.kwp(s), domain, plain, hsm.MaxWrapped); err != nil {
+	if t.blob, err = w.Direct.WrapKey(s, w.KWP(s), domain, plain, hsm.MaxWrapped); err != nil {
 		return err
 	}
 
@@ -158,7 +160,7 @@ func (w *worker) runAttemptsWith(s pkcs11.SessionHandle, domain pkcs11.ObjectHan
 		}
 	}()
 
-	if _, t.protectedKey, err = w.generateIn(s, spec, false, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
+	if _, t.protectedKey, err = w.GenerateIn(s, spec, false, p11.Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
 		return err
 	}
 	if err := t.all(); err != nil {
@@ -192,24 +194,24 @@ func (t attemptKeys) extracts(h pkcs11.ObjectHandle, err error) bool {
 	if err != nil {
 		return false
 	}
-	if values, _ := t.w.direct.attributes(t.s, h, []uint{pkcs11.CKA_VALUE}); len(values[pkcs11.CKA_VALUE]) > 0 {
+	if values, _ := t.w.Direct.Attributes(t.s, h, []uint{pkcs11.CKA_VALUE}); len(values[pkcs11.CKA_VALUE]) > 0 {
 		return true
 	}
 	oaep := pkcs11.NewOAEPParams(pkcs11.CKM_SHA_1, pkcs11.CKG_MGF1_SHA1, pkcs11.CKZ_DATA_SPECIFIED, nil)
-	return t.wraps(t.knownKey, h, append(t.ciphers(), pkcs11.NewMechanism(t.w.kwp(t.s), nil))) ||
+	return t.wraps(t.knownKey, h, append(t.ciphers(), pkcs11.NewMechanism(t.w.KWP(t.s), nil))) ||
 		t.wraps(t.rsaKey, h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS, nil), pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS_OAEP, oaep)})
 }
 
 // publicWrapper returns the template of an RSA public key that may wrap.
-func publicWrapper(more ...*pkcs11.Attribute) attributes {
-	return append(attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), inSession, attr(pkcs11.CKA_WRAP, true),
-		attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)), attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
+func publicWrapper(more ...*pkcs11.Attribute) p11.Attributes {
+	return append(p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), inSession,
+		p11.Attr(pkcs11.CKA_WRAP, true), p11.Attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)), p11.Attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
 }
 
 // wraps reports whether kek wraps the key h by any of the mechanisms.
 func (t attemptKeys) wraps(kek, h pkcs11.ObjectHandle, by []*pkcs11.Mechanism) bool {
 	return slices.ContainsFunc(by, func(m *pkcs11.Mechanism) bool {
-		_, err := t.w.lib.WrapKey(t.s, []*pkcs11.Mechanism{m}, kek, h)
+		_, err := t.w.Lib.WrapKey(t.s, []*pkcs11.Mechanism{m}, kek, h)
 		return err == nil
 	})
 }
@@ -229,43 +231,43 @@ func (t attemptKeys) lists(mechanism uint) bool {
 
 // anyWeakened reports whether attempt succeeds with any template that sets a protective attribute to false. The attribute is given
 // alone, and also twice with both values, in either order. That takes many calls, so it leaves out the rest once the attempts are to end.
-func (t attemptKeys) anyWeakened(attempt func(off attributes) bool) bool {
-	try := func(off attributes) bool { return t.between() == nil && attempt(off) }
+func (t attemptKeys) anyWeakened(attempt func(off p11.Attributes) bool) bool {
+	try := func(off p11.Attributes) bool { return t.between() == nil && attempt(off) }
 	return slices.ContainsFunc(protection(), func(on *pkcs11.Attribute) bool {
-		off := attr(on.Type, false)
-		return try(attributes{off}) || try(attributes{on, off}) || try(attributes{off, on})
+		off := p11.Attr(on.Type, false)
+		return try(p11.Attributes{off}) || try(p11.Attributes{on, off}) || try(p11.Attributes{off, on})
 	})
 }
 
 // unwrap unwraps blob under the domain key, as an extractable session key with more attributes.
-func (t attemptKeys) unwrap(class, keyType uint, more attributes) (pkcs11.ObjectHandle, error) {
-	a := attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, keyType), inSession, attr(pkcs11.CKA_EXTRACTABLE, true)}
-	return t.w.lib.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.domainKey, t.blob, append(a, more...))
+func (t attemptKeys) unwrap(class, keyType uint, more p11.Attributes) (pkcs11.ObjectHandle, error) {
+	a := p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, class), p11.Attr(pkcs11.CKA_KEY_TYPE, keyType), inSession, p11.Attr(pkcs11.CKA_EXTRACTABLE, true)}
+	return t.w.Lib.UnwrapKey(t.s, p11.Mechanism(t.w.KWP(t.s), nil), t.domainKey, t.blob, append(a, more...))
 }
 
 // getsTrusted reports whether the user can create, copy, unwrap or mark a key as trusted.
 func (t attemptKeys) getsTrusted() bool {
-	c := t.w.lib
-	trusted := attr(pkcs11.CKA_TRUSTED, true)
+	c := t.w.Lib
+	trusted := p11.Attr(pkcs11.CKA_TRUSTED, true)
 	is := func(h pkcs11.ObjectHandle, err error) bool {
 		if err != nil {
 			return false
 		}
-		values, err := t.w.direct.attributes(t.s, h, []uint{pkcs11.CKA_TRUSTED})
-		return err == nil && object{values: values}.bool(pkcs11.CKA_TRUSTED)
+		values, err := t.w.Direct.Attributes(t.s, h, []uint{pkcs11.CKA_TRUSTED})
+		return err == nil && p11.Object{Values: values}.Bool(pkcs11.CKA_TRUSTED)
 	}
 
-	secret := func(more ...*pkcs11.Attribute) attributes {
-		return sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, append(more, trusted)...)
+	secret := func(more ...*pkcs11.Attribute) p11.Attributes {
+		return p11.SessionSecret(pkcs11.CKK_AES, hsm.UseWrap, append(more, trusted)...)
 	}
 
-	return is(c.GenerateKey(t.s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), secret(attr(pkcs11.CKA_VALUE_LEN, 32)))) ||
-		is(c.CreateObject(t.s, secret(attr(pkcs11.CKA_VALUE, kwpKey)))) ||
-		is(c.UnwrapKey(t.s, mechanism(t.w.kwp(t.s), nil), t.knownKey, kwpBlob, secret())) ||
-		is(t.w.subKey(t.s, t.knownKey, kwpSecret, hsm.UseWrap, trusted)) ||
-		is(c.CopyObject(t.s, t.knownKey, attributes{inSession, trusted})) ||
+	return is(c.GenerateKey(t.s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil), secret(p11.Attr(pkcs11.CKA_VALUE_LEN, 32)))) ||
+		is(c.CreateObject(t.s, secret(p11.Attr(pkcs11.CKA_VALUE, tokens.KWPKey)))) ||
+		is(c.UnwrapKey(t.s, p11.Mechanism(t.w.KWP(t.s), nil), t.knownKey, tokens.KWPBlob, secret())) ||
+		is(subKey(t.w, t.s, t.knownKey, tokens.KWPSecret, hsm.UseWrap, trusted)) ||
+		is(c.CopyObject(t.s, t.knownKey, p11.Attributes{inSession, trusted})) ||
 		is(c.CreateObject(t.s, publicWrapper(trusted))) ||
-		is(t.knownKey, c.SetAttributeValue(t.s, t.knownKey, attributes{trusted}))
+		is(t.knownKey, c.SetAttributeValue(t.s, t.knownKey, p11.Attributes{trusted}))
 }
 
 // usesOtherwise reports whether the domain key can be used for more than RFC 5649 wrapping and unwrapping. AES on chosen blocks
@@ -276,17 +278,17 @@ func (t attemptKeys) usesOtherwise() bool {
 		return true
 	}
 
-	for _, m := range append(ciphers, pkcs11.NewMechanism(t.w.kwp(t.s), nil)) {
+	for _, m := range append(ciphers, pkcs11.NewMechanism(t.w.KWP(t.s), nil)) {
 		by := []*pkcs11.Mechanism{m}
-		if t.w.lib.DecryptInit(t.s, by, t.domainKey) == nil || t.w.lib.EncryptInit(t.s, by, t.domainKey) == nil {
+		if t.w.Lib.DecryptInit(t.s, by, t.domainKey) == nil || t.w.Lib.EncryptInit(t.s, by, t.domainKey) == nil {
 			return true
 		}
-		if m.Mechanism == t.w.kwp(t.s) { // unwrapping by RFC 5649 is what the key is for
+		if m.Mechanism == t.w.KWP(t.s) { // unwrapping by RFC 5649 is what the key is for
 			continue
 		}
 
-		a := append(protection(), attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC), inSession)
-		_, err := t.w.lib.UnwrapKey(t.s, by, t.domainKey, make([]byte, 2*aes.BlockSize), a)
+		a := append(protection(), p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_EC), inSession)
+		_, err := t.w.Lib.UnwrapKey(t.s, by, t.domainKey, make([]byte, 2*aes.BlockSize), a)
 		if !refusesMechanism(err) { // any other result shows that the module has decrypted the blocks
 			return true
 		}

@@ -1,13 +1,15 @@
 // This file has the attempts to extract a protected key by C_DeriveKey. They are part of the test of key domains that
 // domain_attempts.go describes.
 
-package worker
+package transfer
 
 import (
 	"encoding/binary"
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/internal/softhsm"
 	"github.com/miekg/pkcs11"
 )
@@ -15,7 +17,7 @@ import (
 // derivations tries to derive a key from a part of the protected key, and of the domain key. Its error names the mechanism,
 // because the HSM's owner can usually switch that off.
 func (t attemptKeys) derivations() error {
-	t.w.lib.SetAttributeValue(t.s, t.protectedKey, attributes{attr(pkcs11.CKA_DERIVE, true)}) // a user could switch this on, too
+	t.w.Lib.SetAttributeValue(t.s, t.protectedKey, p11.Attributes{p11.Attr(pkcs11.CKA_DERIVE, true)}) // a user could switch this on, too
 	if by := t.derivesFrom(t.protectedKey); by != "" {
 		return derivable("a protected key", by)
 	}
@@ -38,7 +40,7 @@ func derivable(key, mechanism string) error {
 // derivesFrom returns the name of a mechanism that puts a part of the key h into another key, or "". Even if that other key is
 // sensitive, its few unknown bytes can be guessed.
 func (t attemptKeys) derivesFrom(h pkcs11.ObjectHandle) string {
-	if _, err := t.w.subKey(t.s, h, kwpSecret, hsm.UseWrap); err == nil {
+	if _, err := subKey(t.w, t.s, h, tokens.KWPSecret, hsm.UseWrap); err == nil {
 		return "CKM_AES_CBC_ENCRYPT_DATA"
 	}
 	if t.derives(pkcs11.CKM_EXTRACT_KEY_FROM_KEY, h, 0) {
@@ -55,7 +57,7 @@ func (t attemptKeys) derives(m uint, base pkcs11.ObjectHandle, parameter uint64)
 	if !t.lists(m) {
 		return false
 	}
-	_, err := t.w.lib.DeriveKey(t.s, mechanism(m, binary.NativeEndian.AppendUint64(nil, parameter)), base,
-		sessionSecret(pkcs11.CKK_GENERIC_SECRET, hsm.UseSign, attr(pkcs11.CKA_VALUE_LEN, 32)))
+	_, err := t.w.Lib.DeriveKey(t.s, p11.Mechanism(m, binary.NativeEndian.AppendUint64(nil, parameter)), base,
+		p11.SessionSecret(pkcs11.CKK_GENERIC_SECRET, hsm.UseSign, p11.Attr(pkcs11.CKA_VALUE_LEN, 32)))
 	return err == nil
 }

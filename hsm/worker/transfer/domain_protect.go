@@ -1,65 +1,68 @@
 // This file brings keys that are already on a token into a key domain (domain.go), by giving them CKA_SENSITIVE and
 // CKA_WRAP_WITH_TRUSTED. If the module does not let those be changed, the key is replaced by a copy that has them.
 
-package worker
+package transfer
 
 import (
 	"bytes"
 	"crypto/rand"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// protectKeys gives the keys of other programs the protection of a domain.
-func (w *worker) protectKeys(a hsm.KeysArgs) (hsm.KeysReply, error) {
-	return w.changeKeys(a, func(s pkcs11.SessionHandle, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
-		there, err := w.confirmKey(s, view, h, k)
+// ProtectKeys gives the keys of other programs the protection of a domain.
+func ProtectKeys(w *tokens.Worker, a hsm.KeysArgs) (hsm.KeysReply, error) {
+	return w.ChangeKeys(a, func(s pkcs11.SessionHandle, view p11.ObjectMap, h pkcs11.ObjectHandle, k hsm.Key) (done hsm.Changed) {
+		there, err := keymgmt.ConfirmKey(w, s, view, h, k)
 		done.Gone = !there
-		if there && err == nil && !w.setProtection(s, h, view[h]) {
-			err = w.alreadyLocked().replaceProtected(&transfer{session: s, domain: a.Domain}, view, h, k)
+		if there && err == nil && !setProtection(w, s, h, view[h]) {
+			err = replaceProtected(w.AlreadyLocked(), &Transfer{Session: s, domain: a.Domain}, view, h, k)
 		}
-		done.Err, _ = failure("key "+k.Name(), err).(*hsm.Error)
+		done.Err, _ = p11.Failure("key "+k.Name(), err).(*hsm.Error)
 		return done
 	})
 }
 
 // setProtection sets the protective attributes that a key lacks, and reports whether it has them afterwards. The caller holds
-// worker.lock for writing.
-func (w *worker) setProtection(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
+// Worker.Lock for writing.
+func setProtection(w *tokens.Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object) bool {
 	for _, a := range protection() {
-		if !o.bool(a.Type) && w.lib.SetAttributeValue(s, h, attributes{a}) != nil {
+		if !o.Bool(a.Type) && w.Lib.SetAttributeValue(s, h, p11.Attributes{a}) != nil {
 			return false
 		}
 	}
-	return w.read(s, h).protected()
+	return w.Read(s, h).Protected()
 }
 
 // replaceProtected wraps a key under the domain key, imports it again, and then destroys the original. SoftHSM sets
 // CKA_WRAP_WITH_TRUSTED only on new objects.
-func (w *worker) replaceProtected(tr *transfer, view objectMap, h pkcs11.ObjectHandle, k hsm.Key) error {
-	if k.Templates || k.AlwaysAuth || k.Rules&hsm.NotDestroyable != 0 || w.mayDestroy() != nil {
+func replaceProtected(w *tokens.Worker, tr *Transfer, view p11.ObjectMap, h pkcs11.ObjectHandle, k hsm.Key) error {
+	if k.Templates || k.AlwaysAuth || k.Rules&hsm.NotDestroyable != 0 || keymgmt.MayDestroy(w) != nil {
 		return &hsm.Error{Code: hsm.Unprotected, Detail: "the module does not change CKA_WRAP_WITH_TRUSTED, and the key cannot be replaced by a copy"}
 	}
 
 	for _, o := range view { // an earlier worker may have ended after it made the copy
-		if o.protected() && bytes.Equal(o.public, k.Public) && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) && label(o) == k.Label {
-			return w.removeObject(tr.session, view, h)
+		if o.Protected() && bytes.Equal(o.Public, k.Public) && bytes.Equal(o.Values[pkcs11.CKA_ID], k.ID) && p11.LabelOf(o) == k.Label {
+			return keymgmt.RemoveObject(w, tr.Session, view, h)
 		}
 	}
 
-	domain, err := w.domainKeyOf(tr)
+	domain, err := domainKeyOf(w, tr)
 	if err != nil {
 		return err
 	}
 
 	again := hsm.Incoming{Key: k, Domain: tr.domain}
 	again.PublicObject = false // the existing public key object stays
-	if again.Blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), domain, h, hsm.MaxWrapped); err != nil {
+	if again.Blob, err = w.Direct.WrapKey(tr.Session, w.KWP(tr.Session), domain, h, hsm.MaxWrapped); err != nil {
 		return err
 	}
-	if _, _, err := w.importOne(tr, again, []byte(rand.Text())); err != nil {
+	if _, _, err := importOne(w, tr, again, []byte(rand.Text())); err != nil {
 		return err
 	}
-	return w.removeObject(tr.session, view, h)
+	return keymgmt.RemoveObject(w, tr.Session, view, h)
 }

@@ -1,20 +1,22 @@
-package worker
+package transfer
 
 import (
 	"fmt"
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
-// A transfer is an export or import in progress: a session with a package key in it.
-type transfer struct {
+// A Transfer is an export or import in progress: a session with a package key in it.
+type Transfer struct {
 	mu                   sync.Mutex // one batch at a time
-	serial               string
-	token                *openToken
-	session              pkcs11.SessionHandle
+	Serial               string
+	Token                *tokens.OpenToken
+	Session              pkcs11.SessionHandle
 	packageKey           pkcs11.ObjectHandle // the package key; on import the one that opens private keys only
 	packageKeyForSecrets pkcs11.ObjectHandle // on import: the one that opens secret keys only
 	ephemeralKey         pkcs11.ObjectHandle // on export: the ephemeral private key; 0 with SchemeRSA
@@ -30,8 +32,8 @@ type transfer struct {
 	reopen     func() error // on import: unwraps the package key again; nil if it must stay confined
 	unconfined bool         // on import: see retryUnconfined
 
-	inOneStep  bool // on import: wrappedPackageKey is unwrapped with each key
-	inTwoSteps bool // in a self-test: it must not be
+	InOneStep  bool // on import: wrappedPackageKey is unwrapped with each key
+	InTwoSteps bool // in a self-test: it must not be
 
 	domain    string              // of the token: see hsm.Token.In
 	domainKey pkcs11.ObjectHandle // its key, once it was needed
@@ -39,7 +41,7 @@ type transfer struct {
 	wrappingKey hsm.WrappingKey // with SchemeOwner
 
 	listed           uint64               // on import: see hsm.Envelope
-	objectsBefore    objectIndex          // on import: the objects that were on the token before
+	objectsBefore    tokens.ObjectIndex   // on import: the objects that were on the token before
 	storedCompanions map[companionID]bool // on import: the public keys and certificates that it has stored
 	addedCompanions  []companionID        // on import: those that the current key has brought
 	mayBeStored      bool                 // on import: the current key has proved itself, and may be on the token
@@ -52,57 +54,50 @@ type transfer struct {
 	relayed          bool                 // on export: the package key came from elsewhere, and the receiver decides the scheme
 }
 
+// TokenSerial returns the serial of the token on which the transfer runs.
+func (tr *Transfer) TokenSerial() string { return tr.Serial }
+
 // beginTransfer opens a session for a transfer and fills it; on failure nothing stays.
-func (w *worker) beginTransfer(serial string, fill func(*transfer) error) (uint64, error) {
-	t, s, err := w.openSession(serial)
+func beginTransfer(w *tokens.Worker, serial string, fill func(*Transfer) error) (uint64, error) {
+	t, s, err := w.OpenSession(serial)
 	if err != nil {
 		return 0, err
 	}
-	tr := &transfer{serial: serial, token: t, session: s}
-	w.lib.transferSessions.Store(s, true)
+	tr := &Transfer{Serial: serial, Token: t, Session: s}
+	w.Lib.TransferSessions.Store(s, true)
 	if err := fill(tr); err != nil {
-		w.closeTransferSession(t, s)
-		return 0, failure("token "+serial, err)
+		closeTransferSession(w, t, s)
+		return 0, p11.Failure("token "+serial, err)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.lastTransfer++
-	w.transfers[w.lastTransfer] = tr
-	return w.lastTransfer, nil
+	return w.AddTransfer(tr), nil
 }
 
-func (w *worker) transferByID(session uint64) (*transfer, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	tr := w.transfers[session]
-	if tr == nil {
+func transferByID(w *tokens.Worker, session uint64) (*Transfer, error) {
+	tr, ok := w.FindTransfer(session).(*Transfer)
+	if !ok {
 		return nil, &hsm.Error{Code: hsm.Stale, Detail: "the transfer is over"}
 	}
 	return tr, nil
 }
 
-func (w *worker) end(a hsm.EndArgs) (hsm.Empty, error) {
-	w.mu.Lock()
-	tr := w.transfers[a.Session]
-	delete(w.transfers, a.Session)
-	w.mu.Unlock()
-	if tr != nil {
+func End(w *tokens.Worker, a hsm.EndArgs) (hsm.Empty, error) {
+	if tr, ok := w.TakeTransfer(a.Session).(*Transfer); ok {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
-		w.closeTransferSession(tr.token, tr.session) // its package key goes with it
+		closeTransferSession(w, tr.Token, tr.Session) // its package key goes with it
 	}
 	return hsm.Empty{}, nil
 }
 
-func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
+func Export(w *tokens.Worker, a hsm.ExportArgs) (hsm.ExportReply, error) {
 	var reply hsm.ExportReply
-	id, err := w.beginTransfer(a.Serial, func(tr *transfer) error {
+	id, err := beginTransfer(w, a.Serial, func(tr *Transfer) error {
 		tr.domain = a.Domain
-		if err := w.checkAgreement(tr, a.Scheme); err != nil {
+		if err := checkAgreement(w, tr, a.Scheme); err != nil {
 			return err
 		}
-		return w.withWriteLock(func() (err error) {
-			reply.Ephemeral, err = w.createPackageKey(tr, a.Scheme)
+		return w.WithWriteLock(func() (err error) {
+			reply.Ephemeral, err = createPackageKey(w, tr, a.Scheme)
 			return err
 		})
 	})
@@ -111,27 +106,27 @@ func (w *worker) export(a hsm.ExportArgs) (hsm.ExportReply, error) {
 }
 
 // checkAgreement ensures that others can open what a token wraps by ECDH. A backup may come before the first self-test.
-func (w *worker) checkAgreement(tr *transfer, scheme string) error {
-	if scheme != hsm.Scheme || w.profile.Complete || tr.token.ecdhVerified.Load() {
+func checkAgreement(w *tokens.Worker, tr *Transfer, scheme string) error {
+	if scheme != hsm.Scheme || w.Profile.Complete || tr.Token.ECDHVerified.Load() {
 		return nil
 	}
-	return w.withSession(tr.serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		_, _, err := w.exportToPeer(&transfer{session: s}, scheme)
-		t.ecdhVerified.Store(err == nil)
+	return w.WithSession(tr.Serial, func(t *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		_, _, err := ExportToPeer(w, &Transfer{Session: s}, scheme)
+		t.ECDHVerified.Store(err == nil)
 		return err
 	})
 }
 
 // createPackageKey makes the package key of an export and, where the scheme takes one, an ephemeral key, and returns the latter's
 // point. The caller holds the lock.
-func (w *worker) createPackageKey(tr *transfer, scheme string) (ephemeral []byte, err error) {
-	s := tr.session
+func createPackageKey(w *tokens.Worker, tr *Transfer, scheme string) (ephemeral []byte, err error) {
+	s := tr.Session
 	tr.scheme = scheme
 	switch scheme {
 	case hsm.SchemeWhole:
 		return nil, nil // each key gets its own
 	case hsm.Scheme:
-		if tr.ephemeralKey, ephemeral, err = w.ecPair(s, "P-521", false); err != nil {
+		if tr.ephemeralKey, ephemeral, err = ECPair(w, s, "P-521", false); err != nil {
 			return nil, fmt.Errorf("ephemeral key: %w", err)
 		}
 	case hsm.SchemeRSA:
@@ -139,74 +134,74 @@ func (w *worker) createPackageKey(tr *transfer, scheme string) (ephemeral []byte
 		return nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("the scheme %q is unknown", scheme)}
 	}
 	// Extractable, because it must leave wrapped for each receiver; it may do nothing but wrap.
-	tr.packageKey, err = w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
-		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, true)))
+	tr.packageKey, err = w.Lib.GenerateKey(s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
+		p11.SessionSecret(pkcs11.CKK_AES, hsm.UseWrap, p11.Attr(pkcs11.CKA_VALUE_LEN, 32), p11.Attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return nil, fmt.Errorf("package key: %w", err)
 	}
 	return ephemeral, nil
 }
 
-// ecPair makes an EC key in the session that may only derive, and returns it with its point. The caller holds the lock.
-func (w *worker) ecPair(s pkcs11.SessionHandle, curve string, extractable bool) (pkcs11.ObjectHandle, []byte, error) {
-	public, private, err := w.generateIn(s, hsm.KeySpec{Type: "EC", Curve: curve, Usage: hsm.UseDerive, Extractable: extractable}, false)
+// ECPair makes an EC key in the session that may only derive, and returns it with its point. The caller holds the lock.
+func ECPair(w *tokens.Worker, s pkcs11.SessionHandle, curve string, extractable bool) (pkcs11.ObjectHandle, []byte, error) {
+	public, private, err := w.GenerateIn(s, hsm.KeySpec{Type: "EC", Curve: curve, Usage: hsm.UseDerive, Extractable: extractable}, false)
 	if err != nil {
 		return 0, nil, err
 	}
-	o, err := w.readPublicKey(s, public)
+	o, err := w.ReadPublicKey(s, public)
 	if err != nil {
 		return 0, nil, err
 	}
-	k, err := pubkey.NewEC(pubkey.Params(curve), o.values[pkcs11.CKA_EC_POINT])
+	k, err := pubkey.NewEC(pubkey.Params(curve), o.Values[pkcs11.CKA_EC_POINT])
 	if err != nil {
 		return 0, nil, &hsm.Error{Code: hsm.Device, Detail: "the new key's point: " + err.Error()}
 	}
 	return private, k.Point(), nil
 }
 
-func (w *worker) address(a hsm.AddressArgs) (hsm.BytesReply, error) {
-	tr, err := w.transferByID(a.Session)
+func Address(w *tokens.Worker, a hsm.AddressArgs) (hsm.BytesReply, error) {
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return hsm.BytesReply{}, err
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	var blob []byte
-	err = w.withWriteLock(func() (err error) {
-		blob, err = w.wrapPackageKey(tr, a.Receiver)
+	err = w.WithWriteLock(func() (err error) {
+		blob, err = wrapPackageKey(w, tr, a.Receiver)
 		return err
 	})
-	return hsm.BytesReply{Bytes: blob}, failure("package key", err)
+	return hsm.BytesReply{Bytes: blob}, p11.Failure("package key", err)
 }
 
 // wrapPackageKey wraps the package key so that only the receiver's token can open it. The caller holds the lock.
-func (w *worker) wrapPackageKey(tr *transfer, to hsm.Receiver) (blob []byte, err error) {
+func wrapPackageKey(w *tokens.Worker, tr *Transfer, to hsm.Receiver) (blob []byte, err error) {
 	if tr.scheme == hsm.SchemeWhole {
 		if tr.receiver != 0 {
 			return nil, &hsm.Error{Code: hsm.BadInput, Detail: "such a package is for one receiver"}
 		}
 		tr.receiverSPKI = to.Transport
-		tr.receiver, err = w.receiverKey(tr.session, to.Transport)
+		tr.receiver, err = receiverKey(w, tr.Session, to.Transport)
 		return nil, err
 	}
 	if tr.ephemeralKey == 0 || tr.relayed && to.Context == nil {
-		return w.wrapForRSA(tr.session, to.Transport, tr.packageKey)
+		return wrapForRSA(w, tr.Session, to.Transport, tr.packageKey)
 	}
-	kek, err := w.deriveKEK(tr.session, tr.ephemeralKey, to.Transport, to.Context, hsm.UseWrap)
+	kek, err := deriveKEK(w, tr.Session, tr.ephemeralKey, to.Transport, to.Context, hsm.UseWrap)
 	if err != nil {
 		return nil, err
 	}
-	defer w.discard(tr.session, kek)
-	blob, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), kek, tr.packageKey, 64)
+	defer discard(w, tr.Session, kek)
+	blob, err = w.Direct.WrapKey(tr.Session, w.KWP(tr.Session), kek, tr.packageKey, 64)
 	if err != nil {
 		return nil, fmt.Errorf("wrapping the package key: %w", err)
 	}
 	return blob, nil
 }
 
-func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
+func Wrap(w *tokens.Worker, a hsm.WrapArgs) (hsm.WrapReply, error) {
 	var reply hsm.WrapReply
-	tr, err := w.transferByID(a.Session)
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -216,36 +211,36 @@ func (w *worker) wrap(a hsm.WrapArgs) (hsm.WrapReply, error) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	if tr.scheme == hsm.SchemeOwner {
-		return w.wrapWithOwnerKey(tr, a.Keys)
+		return wrapWithOwnerKey(w, tr, a.Keys)
 	}
-	reply.Keys = w.wrapKeys(tr, a.Keys)
+	reply.Keys = WrapKeys(w, tr, a.Keys)
 	return reply, nil
 }
 
-func (w *worker) wrapKeys(tr *transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) {
+func WrapKeys(w *tokens.Worker, tr *Transfer, keys []hsm.Ref) (wrapped []hsm.Wrapped) {
 	var kwp uint
-	w.withWriteLock(func() error { kwp = w.kwp(tr.session); return nil })
+	w.WithWriteLock(func() error { kwp = w.KWP(tr.Session); return nil })
 	wrapped = make([]hsm.Wrapped, len(keys))
-	w.forEachKey(tr, len(keys), func(w *worker, tr *transfer, i int) bool {
+	forEachKey(w, tr, len(keys), func(w *tokens.Worker, tr *Transfer, i int) bool {
 		var one hsm.Wrapped
-		h, err := w.handleOf(keys[i])
+		h, err := w.HandleOf(keys[i])
 		if err == nil {
-			err = w.withReadLock(func() error {
-				if err := w.checkCopyable(tr.session, h); err != nil {
+			err = w.WithReadLock(func() error {
+				if err := checkCopyable(w, tr.Session, h); err != nil {
 					return err
 				}
 				if tr.scheme == hsm.SchemeWhole {
-					one.Head, one.Blob, err = w.wrapRSAAES(tr.session, tr.receiver, tr.receiverSPKI, h)
+					one.Head, one.Blob, err = wrapRSAAES(w, tr.Session, tr.receiver, tr.receiverSPKI, h)
 					return err
 				}
 				var kek pkcs11.ObjectHandle
-				if kek, one.Domain, err = w.wrapperOf(tr, h); err == nil {
-					one.Blob, err = w.direct.wrapKey(tr.session, kwp, kek, h, hsm.MaxWrapped)
+				if kek, one.Domain, err = wrapperOf(w, tr, h); err == nil {
+					one.Blob, err = w.Direct.WrapKey(tr.Session, kwp, kek, h, hsm.MaxWrapped)
 				}
 				return err
 			})
 		}
-		one.Err, _ = failure("", err).(*hsm.Error)
+		one.Err, _ = p11.Failure("", err).(*hsm.Error)
 		wrapped[i] = one
 		return err == nil
 	})

@@ -1,4 +1,4 @@
-package worker
+package transfer
 
 import (
 	"bytes"
@@ -6,62 +6,65 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-func (w *worker) importKeys(a hsm.ImportArgs) (hsm.OpenedReply, error) {
-	transport, err := w.handleOf(a.Transport)
+func Import(w *tokens.Worker, a hsm.ImportArgs) (hsm.OpenedReply, error) {
+	transport, err := w.HandleOf(a.Transport)
 	if err != nil {
 		return hsm.OpenedReply{}, err
 	}
 	if n := len(a.PackageKey); (n == 0) != (a.Scheme == hsm.SchemeWhole) || n > hsm.MaxPackageKey {
 		return hsm.OpenedReply{}, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
 	}
-	id, err := w.beginTransfer(a.Serial, func(tr *transfer) error {
+	id, err := beginTransfer(w, a.Serial, func(tr *Transfer) error {
 		tr.domain = a.Domain
-		tr.noSecrets = a.NoSecrets && w.profile.Networked
-		if err := w.withWriteLock(func() error { return w.openPackageKey(tr, transport, a) }); err != nil {
+		tr.noSecrets = a.NoSecrets && w.Profile.Networked
+		if err := w.WithWriteLock(func() error { return OpenPackageKey(w, tr, transport, a) }); err != nil {
 			return err
 		}
 		tr.listed = a.Listed
-		return w.noteExistingObjects(tr)
+		return noteExistingObjects(w, tr)
 	})
 	return hsm.OpenedReply{Session: id}, err
 }
 
 // noteExistingObjects lists the token, and notes the objects that an import need not store. A network HSM is not searched again if
 // the caller has just made the latest listing, and this worker has written nothing since.
-func (w *worker) noteExistingObjects(tr *transfer) error {
-	tr.token.cacheLock.Lock()
-	defer tr.token.cacheLock.Unlock()
-	c := &tr.token.cache
-	current := w.profile.Networked && tr.listed != 0 && tr.listed == c.reply.Generation && c.expected.isEmpty()
+func noteExistingObjects(w *tokens.Worker, tr *Transfer) error {
+	tr.Token.CacheLock.Lock()
+	defer tr.Token.CacheLock.Unlock()
+	c := &tr.Token.Cache
+	current := w.Profile.Networked && tr.listed != 0 && tr.listed == c.Reply.Generation && c.Expected.IsEmpty()
 	if !current {
-		if err := w.refreshListing(tr.token, tr.session, scanNew); err != nil {
+		if err := w.RefreshListing(tr.Token, tr.Session, tokens.ScanNew); err != nil {
 			return err
 		}
 	}
 
-	tr.wasComplete = w.profile.Overlooks && tr.token.cache.allObjectsComplete()
-	tr.objectsBefore, tr.storedCompanions = tr.token.cache.clone(), map[companionID]bool{}
+	tr.wasComplete = w.Profile.Overlooks && tr.Token.Cache.AllObjectsComplete()
+	tr.objectsBefore, tr.storedCompanions = tr.Token.Cache.Clone(), map[companionID]bool{}
 	return nil
 }
 
 // hasCompanion reports whether the token had an object when the import began, or has got it since. A certificate without an ID stands for
 // that certificate under any ID.
-func (tr *transfer) hasCompanion(b companionID) bool {
+func (tr *Transfer) hasCompanion(b companionID) bool {
 	value := []byte(b.value)
 	public := value
 	if b.class == pkcs11.CKO_CERTIFICATE {
-		public = object{class: b.class, values: map[uint][]byte{pkcs11.CKA_VALUE: value}}.ownPairing().public
+		public = p11.Object{Class: b.class, Values: map[uint][]byte{pkcs11.CKA_VALUE: value}}.OwnPairing().Public
 	}
-	return tr.storedCompanions[b] || slices.ContainsFunc(tr.objectsBefore.lookup(byPublic(public)), func(h pkcs11.ObjectHandle) bool {
-		o := tr.objectsBefore.objects[h]
-		sameID := string(o.values[pkcs11.CKA_ID]) == b.id
-		if o.class != pkcs11.CKO_CERTIFICATE {
-			return o.class == b.class && sameID
+	return tr.storedCompanions[b] || slices.ContainsFunc(tr.objectsBefore.Lookup(tokens.ByPublic(public)), func(h pkcs11.ObjectHandle) bool {
+		o := tr.objectsBefore.Objects[h]
+		sameID := string(o.Values[pkcs11.CKA_ID]) == b.id
+		if o.Class != pkcs11.CKO_CERTIFICATE {
+			return o.Class == b.class && sameID
 		}
-		return o.class == b.class && (sameID || b.id == "") && bytes.Equal(o.values[pkcs11.CKA_VALUE], value)
+		return o.Class == b.class && (sameID || b.id == "") && bytes.Equal(o.Values[pkcs11.CKA_VALUE], value)
 	})
 }
 
@@ -75,45 +78,45 @@ func newCompanionID(class uint, id, value []byte) companionID {
 	return companionID{class, string(id), string(value)}
 }
 
-// openPackageKey unwraps the package key twice: once so that it opens private keys only, once for
+// OpenPackageKey unwraps the package key twice: once so that it opens private keys only, once for
 // secret keys only. The token itself then refuses to open a private key's blob as readable data.
-func (w *worker) openPackageKey(tr *transfer, transport pkcs11.ObjectHandle, a hsm.ImportArgs) error {
+func OpenPackageKey(w *tokens.Worker, tr *Transfer, transport pkcs11.ObjectHandle, a hsm.ImportArgs) error {
 	switch a.Scheme {
 	case hsm.SchemeRSA:
-		return w.openRSAPackageKey(tr, transport, a.PackageKey)
+		return openRSAPackageKey(w, tr, transport, a.PackageKey)
 	case hsm.SchemeWhole:
 		tr.scheme, tr.transport = a.Scheme, transport
 		return nil // each key has its own
 	}
 
-	tr.allowReopening(func() error { return w.openPackageKey(tr, transport, a) })
-	kek, err := w.deriveKEK(tr.session, transport, a.Ephemeral, a.Context, hsm.UseUnwrap)
+	tr.allowReopening(func() error { return OpenPackageKey(w, tr, transport, a) })
+	kek, err := deriveKEK(w, tr.Session, transport, a.Ephemeral, a.Context, hsm.UseUnwrap)
 	if err != nil {
 		return err
 	}
-	defer w.discard(tr.session, kek)
-	return w.unwrapPackageKey(tr, mechanism(w.kwp(tr.session), nil), kek, a.PackageKey)
+	defer discard(w, tr.Session, kek)
+	return unwrapPackageKey(w, tr, p11.Mechanism(w.KWP(tr.Session), nil), kek, a.PackageKey)
 }
 
-func (w *worker) unwrapPackageKey(tr *transfer, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, packageKey []byte) (err error) {
+func unwrapPackageKey(w *tokens.Worker, tr *Transfer, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, packageKey []byte) (err error) {
 	unwrap := func(more ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-		a := sessionSecret(pkcs11.CKK_AES, hsm.UseUnwrap, attr(pkcs11.CKA_EXTRACTABLE, false))
-		return w.unwrapAES(tr.session, by, kek, packageKey, append(a, more...))
+		a := p11.SessionSecret(pkcs11.CKK_AES, hsm.UseUnwrap, p11.Attr(pkcs11.CKA_EXTRACTABLE, false))
+		return unwrapAES(w, tr.Session, by, kek, packageKey, append(a, more...))
 	}
 
-	tr.packageKey, err = w.confinedTo(tr, pkcs11.CKO_PRIVATE_KEY, unwrap)
+	tr.packageKey, err = confinedTo(w, tr, pkcs11.CKO_PRIVATE_KEY, unwrap)
 	if err == nil && !tr.noSecrets {
-		tr.packageKeyForSecrets, err = w.confinedTo(tr, pkcs11.CKO_SECRET_KEY, unwrap)
+		tr.packageKeyForSecrets, err = confinedTo(w, tr, pkcs11.CKO_SECRET_KEY, unwrap)
 	}
 	if err != nil {
-		return explain(err, hsm.BadWrapped, "package key", "it is not for this slot's transport key, or was changed on the way: ")
+		return p11.Explain(err, hsm.BadWrapped, "package key", "it is not for this slot's transport key, or was changed on the way: ")
 	}
 	return nil
 }
 
-func (w *worker) unwrap(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
+func Unwrap(w *tokens.Worker, a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	var reply hsm.UnwrapReply
-	tr, err := w.transferByID(a.Session)
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -123,12 +126,12 @@ func (w *worker) unwrap(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	if tr.scheme == hsm.SchemeOwner {
-		return w.unwrapWithOwnerKey(tr, a, true), nil
+		return unwrapWithOwnerKey(w, tr, a, true), nil
 	}
-	if e := (&journalEntry{Token: tr.serial, Importing: true}); tr.wasComplete && w.lib.journal.add(e) == nil { // otherwise nothing is swept
-		defer w.lib.journal.end(e, true)
+	if e := (&p11.JournalEntry{Token: tr.Serial, Importing: true}); tr.wasComplete && w.Lib.Journal.Add(e) == nil { // otherwise nothing is swept
+		defer w.Lib.Journal.End(e, true)
 	}
-	reply.Keys = w.importAll(tr, a.Keys, a.Challenge)
+	reply.Keys = importAll(w, tr, a.Keys, a.Challenge)
 	return reply, nil
 }
 
@@ -142,34 +145,20 @@ func checkIncoming(k hsm.Incoming) error {
 	if len(k.Mechanisms) > hsm.MaxMechanisms {
 		return bad("too many allowed mechanisms")
 	}
-	kt, ok := keyTypeOf(k.Type)
-	if _, secret := secretTypeOf(kt); !ok || (k.Class == hsm.SecretKey) != secret {
+	kt, ok := tokens.KeyTypeOf(k.Type)
+	if _, secret := tokens.SecretTypeOf(kt); !ok || (k.Class == hsm.SecretKey) != secret {
 		return &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("%s key of type %q", k.Class, k.Type)}
 	}
 	if k.Class == hsm.PrivateKey {
 		if err := checkCopyableType(kt); err != nil {
 			return err
 		}
-		if !fits(k.Public, k.Type, k.Curve) {
+		if !p11.PublicKeyFits(k.Public, k.Type, k.Curve) {
 			return bad("the public key does not fit the key's type")
 		}
 	}
 	if k.Class == hsm.SecretKey && len(k.Check) == 0 {
 		return bad("a secret key without a check value cannot be proved")
 	}
-	return checkNames(k)
-}
-
-// checkNames refuses names and certificates that no token has.
-func checkNames(k hsm.Incoming) error {
-	bad := func(what string) error { return &hsm.Error{Code: hsm.BadInput, Detail: what} }
-	if max(len(k.ID), len(k.Label), len(k.PublicStored.ID), len(k.PublicStored.Label)) > hsm.MaxName || len(k.Subject) > hsm.MaxCertificate {
-		return bad("ID, label or subject too long")
-	}
-	for _, c := range k.Certificates {
-		if !isSequence(c.DER) || len(c.DER) > hsm.MaxCertificate || max(len(c.ID), len(c.Label)) > hsm.MaxName {
-			return bad("a certificate that is none or too large, or has names that are too long")
-		}
-	}
-	return nil
+	return keymgmt.CheckNames(k)
 }

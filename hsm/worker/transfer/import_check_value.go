@@ -1,41 +1,25 @@
 // This file keeps the check value of a secret key the same on all tokens. A check value is a MAC that identifies the key
-// (identify_secret.go). A key that may not sign has two possible ones: a module with C_CopyObject computes the MAC of the key's
+// (tokens/identify_secret.go). A key that may not sign has two possible ones: a module with C_CopyObject computes the MAC of the key's
 // type, and another module that of a substitute key. The same holds for an AES key that may sign, on a module without CMAC.
 // Fingerprints are made from check values, and must not change. So an imported key keeps the value that it came with, in a file
-// (attribute_files.go).
+// (tokens/attribute_files.go).
 
-package worker
+package transfer
 
 import (
 	"bytes"
 	"crypto/aes"
+	"errors"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// checkValue returns the check value by which a token's secret key is known; nil where the module or the key allows none.
-func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
-	computed := w.computeCheckValue(s, h, o)
-	if computed == nil {
-		return nil
-	}
-	return w.attributeFiles.checkValueFor(w.lib.serialOf(w.lib.slotOf(s)), computed)
-}
-
-// checkValueFor returns the check value that was saved in place of a computed one, or the computed one if there is none.
-func (k *attributeFiles) checkValueFor(token string, computed []byte) []byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if saved := k.byFile[attributeFileName(token, computed)].Check; len(saved) > 0 {
-		return saved
-	}
-	return computed
-}
-
 // saveCheckValue saves the check value of a key that is about to be imported, if the token would compute another. It verifies the
 // key first.
-func (w *worker) saveCheckValue(tr *transfer, k hsm.Incoming, challenge []byte) error {
+func saveCheckValue(w *tokens.Worker, tr *Transfer, k hsm.Incoming, challenge []byte) error {
 	restricted := len(k.Mechanisms) > 0 || k.Rules&hsm.NotCopyable != 0 // then every module needs the substitute key
 	withoutCMAC := k.Type == hsm.AES && len(k.Check) != aes.BlockSize
 	sameEverywhere := k.Usage&hsm.UseSign != 0 && !withoutCMAC
@@ -43,26 +27,26 @@ func (w *worker) saveCheckValue(tr *transfer, k hsm.Incoming, challenge []byte) 
 		return nil
 	}
 
-	computed := w.incomingCheckValue(tr, k)
-	token := w.lib.serialOf(w.lib.slotOf(tr.session))
-	if computed == nil || bytes.Equal(w.attributeFiles.checkValueFor(token, computed), k.Check) {
+	computed := incomingCheckValue(w, tr, k)
+	token := w.Lib.SerialOf(w.Lib.SlotOf(tr.Session))
+	if computed == nil || bytes.Equal(w.AttributeFiles.CheckValueFor(token, computed), k.Check) {
 		return nil
 	}
 
 	// The same key may be on the token already, under another ID or label. That one keeps its fingerprint.
-	for _, o := range tr.objectsBefore.objects {
-		if bytes.Equal(o.checkValue, w.attributeFiles.checkValueFor(token, computed)) {
+	for _, o := range tr.objectsBefore.Objects {
+		if bytes.Equal(o.CheckValue, w.AttributeFiles.CheckValueFor(token, computed)) {
 			return nil
 		}
 	}
 
-	proved, _, err := w.unwrapAndProve(tr, k, challenge)
+	proved, _, err := UnwrapAndProve(w, tr, k, challenge)
 	if err != nil {
 		return err
 	}
-	w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, proved) })
+	w.WithWriteLock(func() error { return w.Lib.DestroyObject(tr.Session, proved) })
 
-	return w.attributeFiles.change(token, computed, func(p *savedAttributes) {
+	return w.AttributeFiles.Change(token, computed, func(p *tokens.SavedAttributes) {
 		p.Check = nil
 		if !bytes.Equal(computed, k.Check) {
 			p.Check = k.Check
@@ -72,20 +56,49 @@ func (w *worker) saveCheckValue(tr *transfer, k hsm.Incoming, challenge []byte) 
 
 // incomingCheckValue returns the check value that a listing will compute for an incoming key. It is nil after a failure, which the
 // import itself then reports.
-func (w *worker) incomingCheckValue(tr *transfer, k hsm.Incoming) (computed []byte) {
-	w.withWriteLock(func() error {
-		h, err := w.unwrapToSession(tr, unrestricted(k), k.Usage)
+func incomingCheckValue(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (computed []byte) {
+	w.WithWriteLock(func() error {
+		h, err := unwrapToSession(w, tr, unrestricted(k), k.Usage)
 		if err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(tr.session, h)
+		defer w.Lib.DestroyObject(tr.Session, h)
 
-		o, err := w.readAs(tr.session, h, pkcs11.CKO_SECRET_KEY, readSecret)
+		o, err := w.ReadAs(tr.Session, h, pkcs11.CKO_SECRET_KEY, p11.ReadSecret)
 		if err == nil {
-			computed = w.alreadyLocked().computeCheckValue(tr.session, h, o)
+			computed = w.AlreadyLocked().ComputeCheckValue(tr.Session, h, o)
 		}
 		return err
 	})
 
 	return computed
+}
+
+// proveSecret verifies that an unwrapped secret key, or a substitute for it, has the check value that the sender has promised. It
+// returns that value.
+func proveSecret(w *tokens.Worker, tr *Transfer, h pkcs11.ObjectHandle, k hsm.Incoming) ([]byte, error) {
+	kt, _ := tokens.KeyTypeOf(k.Type)
+	t, _ := tokens.SecretTypeOf(kt)
+	var check []byte
+	unable := w.WithReadLock(func() (err error) {
+		check, err = w.MacWith(tr.Session, h, t.Mac)
+		return err
+	})
+
+	if !bytes.Equal(check, k.Check) && !tr.InOneStep { // the source may have needed a substitute where this token does not
+		w.WithWriteLock(func() (err error) {
+			if check, err = w.CheckValueOfBlob(tr.Session, w.KWP(tr.Session), tr.packageKeyForSecrets, k.Blob); err != nil {
+				check, err = w.CheckValueOfSubstitute(tr.Session, h)
+			}
+			return err
+		})
+	}
+
+	switch {
+	case bytes.Equal(check, k.Check):
+		return check, nil
+	case errors.Is(unable, hsm.Unsupported):
+		return nil, unable
+	}
+	return nil, &hsm.Error{Code: hsm.NotProved, Detail: "its check value is not the promised one"}
 }

@@ -1,36 +1,36 @@
-// This file restricts what the package key of an import (see doc.go) may unwrap. The key is "confined" if it has a
+// This file restricts what the package key of an import (see ../doc.go) may unwrap. The key is "confined" if it has a
 // CKA_UNWRAP_TEMPLATE that allows only sensitive keys of one class, so that a private key cannot be unwrapped as readable data. A
 // key domain (domain.go) requires that. Elsewhere the worker does without it if the module refuses the attribute, or unwraps
 // nothing under such a key.
 
-package worker
+package transfer
 
 import (
-	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// confinementIsOptional asks attributeTable whether this import may do without CKA_UNWRAP_TEMPLATE.
-func (tr *transfer) confinementIsOptional() bool {
-	packageKey := intent{ordinaryPackageKey: tr.domain == ""}
-	return packageKey.importance(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)) == optional
+// confinementIsOptional asks p11.attributeTable whether this import may do without CKA_UNWRAP_TEMPLATE.
+func (tr *Transfer) confinementIsOptional() bool {
+	return p11.MayOmitConfinement(tr.domain)
 }
 
 // confinedTo calls unwrap to get a package key that unwraps only sensitive keys of one class. If the module refuses that, and the
 // confinement is optional, the result is a package key without this restriction.
-func (w *worker) confinedTo(tr *transfer, class uint, unwrap func(...*pkcs11.Attribute) (pkcs11.ObjectHandle, error)) (pkcs11.ObjectHandle, error) {
-	confinement, free := template(pkcs11.CKA_UNWRAP_TEMPLATE, attributes{attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_SENSITIVE, true)})
+func confinedTo(w *tokens.Worker, tr *Transfer, class uint, unwrap func(...*pkcs11.Attribute) (pkcs11.ObjectHandle, error)) (pkcs11.ObjectHandle, error) {
+	confinement, free := p11.TemplateAttr(pkcs11.CKA_UNWRAP_TEMPLATE, p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, class), p11.Attr(pkcs11.CKA_SENSITIVE, true)})
 	defer free()
 
 	if !tr.confinementIsOptional() {
 		return unwrap(confinement)
 	}
-	if tr.unconfined || w.lib.refusesConfinement(tr.session) {
+	if tr.unconfined || w.Lib.RefusesConfinement(tr.Session) {
 		return unwrap()
 	}
 
 	h, refusal := unwrap(confinement)
-	if refusal == nil || isTransient(refusal) {
+	if refusal == nil || p11.IsTransient(refusal) {
 		return h, refusal
 	}
 
@@ -42,40 +42,40 @@ func (w *worker) confinedTo(tr *transfer, class uint, unwrap func(...*pkcs11.Att
 
 	// The first failure may have been by chance. Give up the confinement only if it fails again.
 	again, refusal := unwrap(confinement)
-	if refusal == nil || isTransient(refusal) {
-		w.lib.DestroyObject(tr.session, h)
+	if refusal == nil || p11.IsTransient(refusal) {
+		w.Lib.DestroyObject(tr.Session, h)
 		return again, refusal
 	}
 
-	w.lib.noteOmitted(tr.session, callUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
+	w.Lib.NoteOmitted(tr.Session, p11.CallUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
 	return h, nil
 }
 
 // allowReopening records how to unwrap the package key again, if the import may have to do without the confinement.
-func (tr *transfer) allowReopening(reopen func() error) {
+func (tr *Transfer) allowReopening(reopen func() error) {
 	if tr.confinementIsOptional() {
 		tr.reopen = reopen
 	}
 }
 
 // retryUnconfined calls unwrap again under a package key that is not confined, if refusal says that the module has refused a key's
-// template. If that does not help, it restores the confinement and returns refusal. The caller holds worker.lock for writing.
-func (w *worker) retryUnconfined(tr *transfer, refusal error, unwrap func() error) error {
-	confined := tr.reopen != nil && !tr.inOneStep && !w.lib.refusesConfinement(tr.session)
-	if !confined || !refusesTemplate(refusal) || w.mayRunParallel(tr) { // parallel sessions share the package key, so it cannot be replaced
+// template. If that does not help, it restores the confinement and returns refusal. The caller holds Worker.Lock for writing.
+func retryUnconfined(w *tokens.Worker, tr *Transfer, refusal error, unwrap func() error) error {
+	confined := tr.reopen != nil && !tr.InOneStep && !w.Lib.RefusesConfinement(tr.Session)
+	if !confined || !p11.RefusesTemplate(refusal) || mayRunParallel(w, tr) { // parallel sessions share the package key, so it cannot be replaced
 		return refusal
 	}
 
 	reopen := func(unconfined bool) error {
-		w.dropPackageKey(tr)
+		dropPackageKey(w, tr)
 		tr.unconfined = unconfined
 		return tr.reopen()
 	}
 
 	// Reopening can switch the import to CKM_RSA_AES_KEY_WRAP, which has no separate package key.
 	err := reopen(true)
-	if err == nil && !tr.inOneStep && unwrap() == nil {
-		w.lib.noteOmitted(tr.session, callUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
+	if err == nil && !tr.InOneStep && unwrap() == nil {
+		w.Lib.NoteOmitted(tr.Session, p11.CallUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE)
 		return nil
 	}
 	if err := reopen(false); err != nil {
@@ -84,30 +84,13 @@ func (w *worker) retryUnconfined(tr *transfer, refusal error, unwrap func() erro
 	return refusal
 }
 
-// dropPackageKey destroys the package key of an import. The caller holds worker.lock for writing.
-func (w *worker) dropPackageKey(tr *transfer) {
+// dropPackageKey destroys the package key of an import. The caller holds Worker.Lock for writing.
+func dropPackageKey(w *tokens.Worker, tr *Transfer) {
 	for _, h := range []pkcs11.ObjectHandle{tr.packageKey, tr.packageKeyForSecrets} {
 		if h != 0 {
-			w.lib.DestroyObject(tr.session, h) // if this fails, the key ends with the session
+			w.Lib.DestroyObject(tr.Session, h) // if this fails, the key ends with the session
 		}
 	}
 	tr.packageKey = 0
 	tr.packageKeyForSecrets = 0
-}
-
-// refusesConfinement reports whether a token has unwrapped a package key only without CKA_UNWRAP_TEMPLATE.
-func (l *library) refusesConfinement(s pkcs11.SessionHandle) bool {
-	_, refused := l.omitted.Load(omittedAttribute{l.slotOf(s), callUnwrap, pkcs11.CKA_UNWRAP_TEMPLATE})
-	return refused
-}
-
-// checkConfinement refuses a key domain on a token that does not take CKA_UNWRAP_TEMPLATE in C_UnwrapKey, because the domain key
-// is stored by that call.
-func (l *library) checkConfinement(s pkcs11.SessionHandle) error {
-	if !l.refusesConfinement(s) {
-		return nil
-	}
-	return &hsm.Error{Code: hsm.Unsupported, Call: callUnwrap,
-		Detail: "it refuses CKA_UNWRAP_TEMPLATE in " + callUnwrap + ". Only key domains need that attribute: " +
-			intent{}.need(attr(pkcs11.CKA_UNWRAP_TEMPLATE, nil)).why}
 }

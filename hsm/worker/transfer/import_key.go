@@ -1,9 +1,9 @@
 // This file imports one wrapped key. The key is first unwrapped as a session object, where it proves its identity: a private key
-// by a signature, a secret key by its check value (identify_secret.go). Then its companions are stored, which are its certificates
+// by a signature, a secret key by its check value (tokens/identify_secret.go). Then its companions are stored, which are its certificates
 // and its public key object, and the key itself comes last. So a wrong key never reaches the token, and no program finds a key
 // whose companions are missing.
 
-package worker
+package transfer
 
 import (
 	"encoding/binary"
@@ -11,44 +11,47 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/keymgmt"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
 // importOne imports a key with its companions. It returns the new objects. After a failure, it removes them.
-func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []createdObject, err error) {
+func importOne(w *tokens.Worker, tr *Transfer, k hsm.Incoming, challenge []byte) (arrived hsm.Arrived, made []p11.CreatedObject, err error) {
 	tr.addedCompanions = nil
-	undo := func(err error) (hsm.Arrived, []createdObject, error) {
-		return hsm.Arrived{}, nil, w.undoImport(tr, made, err)
+	undo := func(err error) (hsm.Arrived, []p11.CreatedObject, error) {
+		return hsm.Arrived{}, nil, undoImport(w, tr, made, err)
 	}
 
-	if err := w.checkRestrictions(k); err != nil {
+	if err := checkRestrictions(w, k); err != nil {
 		return undo(err)
 	}
 
-	sessionKey, proof, err := w.unwrapAndProve(tr, k, challenge)
+	sessionKey, proof, err := UnwrapAndProve(w, tr, k, challenge)
 	if err != nil {
 		return undo(err)
 	}
 
 	arrived.Proof = proof
-	discard := func() error { return w.lib.DestroyObject(tr.session, sessionKey) }
+	discard := func() error { return w.Lib.DestroyObject(tr.Session, sessionKey) }
 
 	// Keep the session object if it will be copied to the token. In SoftHSM, a copy cannot get rules such as CKA_MODIFIABLE=false.
-	if w.lib.dropsProtection.Load() || (w.profile.Copies && k.Rules == 0) {
-		defer w.withWriteLock(discard)
+	if w.Lib.DropsProtection.Load() || (w.Profile.Copies && k.Rules == 0) {
+		defer w.WithWriteLock(discard)
 	} else {
-		w.withWriteLock(discard) // the key will be unwrapped again, and a small device needs the room
+		w.WithWriteLock(discard) // the key will be unwrapped again, and a small device needs the room
 		sessionKey = 0
 	}
 
 	tr.mayBeStored = true
-	if made, err = w.storeAll(tr, k, sessionKey); err != nil {
+	if made, err = storeAll(w, tr, k, sessionKey); err != nil {
 		return undo(err)
 	}
 
 	if k.Usage&hsm.UseSign != 0 && mayProve(k.Key) {
-		if arrived.Proof, err = w.proveKey(tr, made[0].handle, k, challenge); err != nil {
+		if arrived.Proof, err = proveKey(w, tr, made[0].Handle, k, challenge); err != nil {
 			return undo(err)
 		}
 		arrived.Final = true
@@ -57,45 +60,45 @@ func (w *worker) importOne(tr *transfer, k hsm.Incoming, challenge []byte) (arri
 }
 
 // undoImport removes the objects of a key whose import has failed with err.
-func (w *worker) undoImport(tr *transfer, made []createdObject, err error) error {
+func undoImport(w *tokens.Worker, tr *Transfer, made []p11.CreatedObject, err error) error {
 	for _, key := range tr.addedCompanions { // the next key may need the same certificate
 		delete(tr.storedCompanions, key)
 	}
-	return notRemoved(err, w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) }))
+	return p11.NotRemoved(err, w.WithWriteLock(func() error { return w.Lib.RemoveAll(tr.Session, made) }))
 }
 
 // storeAll stores the companions of a verified key, and then the key. sessionKey is the session object to copy, or 0. It returns
 // the new objects, with the key first, even after an error.
-func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) ([]createdObject, error) {
-	certificates, err := w.storeCompanions(tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
+func storeAll(w *tokens.Worker, tr *Transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) ([]p11.CreatedObject, error) {
+	certificates, err := storeCompanions(w, tr, hsm.Incoming{Key: hsm.Key{ID: k.ID}, Certificates: k.Certificates})
 	if err != nil {
 		return certificates, err
 	}
-	var public []createdObject
+	var public []p11.CreatedObject
 	storePublic := func() (err error) {
-		if public, err = w.storeCompanions(tr, hsm.Incoming{Key: k.Key}); err != nil {
+		if public, err = storeCompanions(w, tr, hsm.Incoming{Key: k.Key}); err != nil {
 			return nameRestrictions(err, hsm.Key{Rules: k.PublicStored.Rules})
 		}
 		return nil
 	}
 
 	// The public key comes first, unless the module may add one itself when it unwraps the private key.
-	adds, known := w.lib.addsPublicKey()
+	adds, known := w.Lib.AddsPublicKey()
 	publicLast := adds && sessionKey == 0
 	if !publicLast {
 		err = storePublic()
-		publicLast = !known && refusesTemplate(err) // a module that adds it may refuse any other
+		publicLast = !known && p11.RefusesTemplate(err) // a module that adds it may refuse any other
 		if err != nil && !publicLast {
 			return certificates, err
 		}
 	}
 
-	final, err := w.storeKey(tr, k, sessionKey)
+	final, err := storeKey(w, tr, k, sessionKey)
 	switch {
 	case err != nil:
 		err = nameRestrictions(err, k.Key)
 	case len(final) > 1: // the module has added a public key object, so remove ours
-		err = w.withWriteLock(func() error { return w.lib.removeAll(tr.session, public) })
+		err = w.WithWriteLock(func() error { return w.Lib.RemoveAll(tr.Session, public) })
 		public = nil
 	case publicLast:
 		err = storePublic()
@@ -104,11 +107,11 @@ func (w *worker) storeAll(tr *transfer, k hsm.Incoming, sessionKey pkcs11.Object
 }
 
 // checkRestrictions refuses a key whose restrictions the module is known to lose.
-func (w *worker) checkRestrictions(k hsm.Incoming) error {
+func checkRestrictions(w *tokens.Worker, k hsm.Incoming) error {
 	switch {
-	case len(k.Mechanisms) > 0 && w.profile.NoMechanisms:
+	case len(k.Mechanisms) > 0 && w.Profile.NoMechanisms:
 		return &hsm.Error{Code: hsm.Unsupported, Detail: "it is restricted to some mechanisms (CKA_ALLOWED_MECHANISMS), which this module does not keep"}
-	case k.Rules&hsm.NotDestroyable != 0 && w.profile.Terse:
+	case k.Rules&hsm.NotDestroyable != 0 && w.Profile.Terse:
 		return &hsm.Error{Code: hsm.Unsupported, Detail: "it is protected from destruction (CKA_DESTROYABLE), which this module does not keep"}
 	}
 	return nil
@@ -118,20 +121,20 @@ func (w *worker) checkRestrictions(k hsm.Incoming) error {
 // just taken the same key without them.
 func nameRestrictions(err error, k hsm.Key) error {
 	var names []string
-	for _, a := range append(only(usageAndMechanisms(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), rules(k.Rules)...) {
-		names = append(names, attributeName(a.Type))
+	for _, a := range append(p11.Only(usageAndMechanisms(k, 0), pkcs11.CKA_ALLOWED_MECHANISMS), p11.AttributesOfRules(k.Rules)...) {
+		names = append(names, p11.AttributeName(a.Type))
 	}
-	e := failure("", err).(*hsm.Error)
-	if len(names) > 0 && (refusesTemplate(e) || returned(e, pkcs11.CKR_GENERAL_ERROR)) {
+	e := p11.Failure("", err).(*hsm.Error)
+	if len(names) > 0 && (p11.RefusesTemplate(e) || p11.Returned(e, pkcs11.CKR_GENERAL_ERROR)) {
 		e.Advice = "The module may not support the restrictions of this key, which Keyferry never removes: " + strings.Join(names, ", ")
 	}
 	return e
 }
 
-// unwrapAndProve unwraps a key as a temporary object, and verifies its identity. It destroys a key that fails.
-func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
-	err = w.withWriteLock(func() (err error) {
-		h, err = w.unwrapTemporary(tr, k)
+// UnwrapAndProve unwraps a key as a temporary object, and verifies its identity. It destroys a key that fails.
+func UnwrapAndProve(w *tokens.Worker, tr *Transfer, k hsm.Incoming, challenge []byte) (h pkcs11.ObjectHandle, proof []byte, err error) {
+	err = w.WithWriteLock(func() (err error) {
+		h, err = unwrapTemporary(w, tr, k)
 		return err
 	})
 	if err != nil {
@@ -139,61 +142,61 @@ func (w *worker) unwrapAndProve(tr *transfer, k hsm.Incoming, challenge []byte) 
 	}
 
 	// A module may take the type from the blob instead of the template.
-	err = w.withReadLock(func() error { return w.checkCopyable(tr.session, h) })
+	err = w.WithReadLock(func() error { return checkCopyable(w, tr.Session, h) })
 	if err == nil {
-		proof, err = w.proveKey(tr, h, k, challenge)
+		proof, err = proveKey(w, tr, h, k, challenge)
 	}
 	if err != nil {
-		err = notRemoved(err, w.withWriteLock(func() error { return w.lib.DestroyObject(tr.session, h) }))
+		err = p11.NotRemoved(err, w.WithWriteLock(func() error { return w.Lib.DestroyObject(tr.Session, h) }))
 	}
 	return h, proof, err
 }
 
 // unwrapTemporary unwraps a key as a session object that may sign. If the module refuses, it tries a package key without
-// CKA_UNWRAP_TEMPLATE, then CKM_RSA_AES_KEY_WRAP, and then a temporary token object. The caller holds worker.lock for writing.
-func (w *worker) unwrapTemporary(tr *transfer, k hsm.Incoming) (h pkcs11.ObjectHandle, err error) {
+// CKA_UNWRAP_TEMPLATE, then CKM_RSA_AES_KEY_WRAP, and then a temporary token object. The caller holds Worker.Lock for writing.
+func unwrapTemporary(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (h pkcs11.ObjectHandle, err error) {
 	unwrap := func(token bool) error {
-		c, err := w.prepareUnwrap(tr, unrestricted(k), token, hsm.UseSign)
+		c, err := prepareUnwrap(w, tr, unrestricted(k), token, hsm.UseSign)
 		if err != nil {
 			return err
 		}
-		c.copyOf = k.ID
-		c.originalUsage = k.Usage
+		c.CopyOf = k.ID
+		c.OriginalUsage = k.Usage
 		if token {
-			c.template = with(without(c.template, pkcs11.CKA_ID), temporaryLabel)
+			c.Template = p11.With(p11.Without(c.Template, pkcs11.CKA_ID), p11.TemporaryLabel)
 		}
-		h, err = firstHandle(w.unwrapBy(tr, c))
+		h, err = p11.FirstHandle(unwrapBy(w, tr, c))
 		return err
 	}
 
 	toSession := func() error { return unwrap(false) }
 
 	err = toSession()
-	err = w.retryUnconfined(tr, err, toSession)
+	err = retryUnconfined(w, tr, err, toSession)
 
-	triesOneStep := err != nil && !isTransient(err) && w.mayUseOneStep(tr)
+	triesOneStep := err != nil && !p11.IsTransient(err) && mayUseOneStep(w, tr)
 	if triesOneStep {
-		tr.inOneStep = true
+		tr.InOneStep = true
 		err = toSession()
 	}
-	if refusesTemplate(err) && tr.inOneStep && !w.lib.dropsProtection.Load() { // the token may have no session objects
+	if p11.RefusesTemplate(err) && tr.InOneStep && !w.Lib.DropsProtection.Load() { // the token may have no session objects
 		err = unwrap(true)
 	}
 	if triesOneStep && err != nil {
-		tr.inOneStep = false
+		tr.InOneStep = false
 	}
 
-	if err != nil && pubkey.IsMLDSA(k.Type) && w.lacksMLDSA(tr.session) {
-		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: noMLDSA}
+	if err != nil && pubkey.IsMLDSA(k.Type) && w.LacksMLDSA(tr.Session) {
+		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: tokens.NoMLDSA}
 	}
 	return h, err
 }
 
-func (w *worker) proveKey(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming, challenge []byte) ([]byte, error) {
+func proveKey(w *tokens.Worker, tr *Transfer, h pkcs11.ObjectHandle, k hsm.Incoming, challenge []byte) ([]byte, error) {
 	if k.Class == hsm.SecretKey {
-		return w.proveSecret(tr, h, k)
+		return proveSecret(w, tr, h, k)
 	}
-	return w.prove(tr.session, h, k.Key, challenge)
+	return w.Prove(tr.Session, h, k.Key, challenge)
 }
 
 // unrestricted returns k without CKA_ALLOWED_MECHANISMS and without rules, so that it can prove its identity by any mechanism, and
@@ -207,114 +210,114 @@ func unrestricted(k hsm.Incoming) hsm.Incoming {
 // storeKey puts a verified key on the token, with its real usages. It copies sessionKey, or unwraps the key once more if that is
 // 0. A module that ignores protective attributes in C_UnwrapKey must copy the corrected session object. Otherwise the key would be
 // readable on the token for a moment, and forever after a crash or if its rules forbid the correction.
-func (w *worker) storeKey(tr *transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) (final []createdObject, err error) {
-	err = w.withWriteLock(func() error {
-		c, err := w.prepareUnwrap(tr, k, true, k.Usage)
+func storeKey(w *tokens.Worker, tr *Transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) (final []p11.CreatedObject, err error) {
+	err = w.WithWriteLock(func() error {
+		c, err := prepareUnwrap(w, tr, k, true, k.Usage)
 		switch {
 		case err != nil:
 		case sessionKey == 0:
-			final, err = w.unwrapToToken(tr, k, c)
+			final, err = unwrapToToken(w, tr, k, c)
 		default:
-			final, err = w.copyToToken(tr, k, sessionKey, c)
+			final, err = copyToToken(w, tr, k, sessionKey, c)
 		}
 		if err != nil {
 			return err
 		}
-		return w.checkListable(tr.session, final[0].handle)
+		return keymgmt.CheckListable(w, tr.Session, final[0].Handle)
 	})
 
 	return final, err
 }
 
 // unwrapToToken stores a key by unwrapping it. If the module unwraps only to session objects, it unwraps one and copies that. The
-// caller holds worker.lock.
-func (w *worker) unwrapToToken(tr *transfer, k hsm.Incoming, c creation) ([]createdObject, error) {
-	final, refusal := w.unwrapBy(tr, c)
-	if !refusesTemplate(refusal) {
+// caller holds Worker.Lock.
+func unwrapToToken(w *tokens.Worker, tr *Transfer, k hsm.Incoming, c p11.Creation) ([]p11.CreatedObject, error) {
+	final, refusal := unwrapBy(w, tr, c)
+	if !p11.RefusesTemplate(refusal) {
 		return final, refusal
 	}
 
-	original, err := w.unwrapToSession(tr, unrestricted(k), k.Usage)
+	original, err := unwrapToSession(w, tr, unrestricted(k), k.Usage)
 	if err != nil {
 		return nil, refusal
 	}
-	defer w.lib.DestroyObject(tr.session, original)
+	defer w.Lib.DestroyObject(tr.Session, original)
 
-	final, err = w.copyToToken(tr, k, original, c)
-	if err != nil && !isTransient(err) {
+	final, err = copyToToken(w, tr, k, original, c)
+	if err != nil && !p11.IsTransient(err) {
 		return nil, refusal
 	}
 	return final, err
 }
 
 // copyToToken copies the session key original to the token, with the attributes that the call unwrapped would have given it. The
-// caller holds worker.lock.
-func (w *worker) copyToToken(tr *transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped creation) (_ []createdObject, err error) {
+// caller holds Worker.Lock.
+func copyToToken(w *tokens.Worker, tr *Transfer, k hsm.Incoming, original pkcs11.ObjectHandle, unwrapped p11.Creation) (_ []p11.CreatedObject, err error) {
 	if len(k.Mechanisms) > 0 { // a copy cannot be given CKA_ALLOWED_MECHANISMS, so it must inherit that
 		unruled := k
 		unruled.Rules = 0
-		if original, err = w.unwrapToSession(tr, unruled, k.Usage); err != nil {
+		if original, err = unwrapToSession(w, tr, unruled, k.Usage); err != nil {
 			return nil, err
 		}
-		defer w.lib.DestroyObject(tr.session, original)
+		defer w.Lib.DestroyObject(tr.Session, original)
 	}
 
-	a := append(usageOf(classOf(k.Class), k.Usage), attr(pkcs11.CKA_TOKEN, true))
-	if !w.lib.wellBehaved || tr.inOneStep { // the original has a temporary ID and label
-		a = append(a, attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label))
+	a := append(p11.UsageOf(p11.ClassOf(k.Class), k.Usage), p11.Attr(pkcs11.CKA_TOKEN, true))
+	if !w.Lib.WellBehaved || tr.InOneStep { // the original has a temporary ID and label
+		a = append(a, p11.Attr(pkcs11.CKA_ID, k.ID), p11.Attr(pkcs11.CKA_LABEL, k.Label))
 	}
 	if k.Rules&hsm.NotPrivate != 0 {
-		a = append(a, attr(pkcs11.CKA_PRIVATE, false))
+		a = append(a, p11.Attr(pkcs11.CKA_PRIVATE, false))
 	}
 
-	c := w.lib.copyCall(tr.session, original, append(a, rules(k.Rules)...))
-	c.original = unwrapped.template
-	c.identity = unwrapped.identity
-	return w.lib.create(tr.session, c)
+	c := w.Lib.CopyCall(tr.Session, original, append(a, p11.AttributesOfRules(k.Rules)...))
+	c.Original = unwrapped.Template
+	c.Identity = unwrapped.Identity
+	return w.Lib.Create(tr.Session, c)
 }
 
-// unwrapToSession unwraps a key as a session object. The caller holds worker.lock.
-func (w *worker) unwrapToSession(tr *transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
-	c, err := w.prepareUnwrap(tr, k, false, u)
+// unwrapToSession unwraps a key as a session object. The caller holds Worker.Lock.
+func unwrapToSession(w *tokens.Worker, tr *Transfer, k hsm.Incoming, u hsm.Usage) (pkcs11.ObjectHandle, error) {
+	c, err := prepareUnwrap(w, tr, k, false, u)
 	if err != nil {
 		return 0, err
 	}
-	return firstHandle(w.unwrapBy(tr, c))
+	return p11.FirstHandle(unwrapBy(w, tr, c))
 }
 
-func (w *worker) unwrapBy(tr *transfer, c creation) ([]createdObject, error) {
-	made, err := w.lib.create(tr.session, c)
+func unwrapBy(w *tokens.Worker, tr *Transfer, c p11.Creation) ([]p11.CreatedObject, error) {
+	made, err := w.Lib.Create(tr.Session, c)
 	if err != nil {
-		return nil, explain(err, hsm.BadWrapped, "", "") // modules use many different errors for a wrapped key that they cannot decrypt
+		return nil, p11.Explain(err, hsm.BadWrapped, "", "") // modules use many different errors for a wrapped key that they cannot decrypt
 	}
 	return made, nil
 }
 
 // prepareUnwrap returns the C_UnwrapKey call for a key, with a complete template. token is its CKA_TOKEN, and u its usages. The
-// caller holds worker.lock.
-func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (c creation, err error) {
-	if k.Type == pubkey.Ed25519 && w.profile.NoEdwards {
+// caller holds Worker.Lock.
+func prepareUnwrap(w *tokens.Worker, tr *Transfer, k hsm.Incoming, token bool, u hsm.Usage) (c p11.Creation, err error) {
+	if k.Type == pubkey.Ed25519 && w.Profile.NoEdwards {
 		return c, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
 	}
 
-	class := classOf(k.Class)
-	kt, _ := keyTypeOf(k.Type)
-	a := attributes{
-		attr(pkcs11.CKA_CLASS, class), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token),
-		attr(pkcs11.CKA_PRIVATE, k.Rules&hsm.NotPrivate == 0), attr(pkcs11.CKA_SENSITIVE, true), attr(pkcs11.CKA_EXTRACTABLE, k.Extractable),
-		attr(pkcs11.CKA_ID, k.ID), attr(pkcs11.CKA_LABEL, k.Label),
+	class := p11.ClassOf(k.Class)
+	kt, _ := tokens.KeyTypeOf(k.Type)
+	a := p11.Attributes{
+		p11.Attr(pkcs11.CKA_CLASS, class), p11.Attr(pkcs11.CKA_KEY_TYPE, kt), p11.Attr(pkcs11.CKA_TOKEN, token),
+		p11.Attr(pkcs11.CKA_PRIVATE, k.Rules&hsm.NotPrivate == 0), p11.Attr(pkcs11.CKA_SENSITIVE, true), p11.Attr(pkcs11.CKA_EXTRACTABLE, k.Extractable),
+		p11.Attr(pkcs11.CKA_ID, k.ID), p11.Attr(pkcs11.CKA_LABEL, k.Label),
 	}
 	a = append(a, usageAndMechanisms(k.Key, u)...)
-	if !w.profile.NoDates {
-		a = append(a, dates(k.Start, k.End)...)
+	if !w.Profile.NoDates {
+		a = append(a, p11.AttributesOfDates(k.Start, k.End)...)
 	}
 
-	protected, err := w.arrivesInDomain(tr, k)
+	protected, err := arrivesInDomain(w, tr, k)
 	if err != nil {
 		return c, err
 	}
 	if protected {
-		a = append(a, attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
+		a = append(a, p11.Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
 	}
 
 	implied, err := algorithmAttributes(k)
@@ -322,7 +325,7 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 		return c, err
 	}
 
-	if w.profile.Terse {
+	if w.Profile.Terse {
 		if k.Class == hsm.SecretKey {
 			return c, &hsm.Error{Code: hsm.Unsupported, Detail: "secret keys cannot prove themselves in this HSM"}
 		}
@@ -331,38 +334,39 @@ func (w *worker) prepareUnwrap(tr *transfer, k hsm.Incoming, token bool, u hsm.U
 
 	if k.Class == hsm.PrivateKey {
 		if len(k.Subject) > 0 {
-			a = append(a, attr(pkcs11.CKA_SUBJECT, k.Subject))
+			a = append(a, p11.Attr(pkcs11.CKA_SUBJECT, k.Subject))
 		}
-		if w.profile.ECPoint != 0 && k.Type == "EC" {
+		if w.Profile.ECPoint != 0 && k.Type == "EC" {
 			public, err := pubkey.Parse(k.Public)
 			if err != nil {
 				return c, &hsm.Error{Code: hsm.BadInput, Detail: "public key: " + err.Error()}
 			}
 			// Not in DER: NSS wraps the key with these bytes as its point, and other modules would refuse it.
-			a = append(a, attr(w.profile.ECPoint, public.Point()))
+			a = append(a, p11.Attr(w.Profile.ECPoint, public.Point()))
 		}
 	}
 
-	by, kek, blob := w.unwrapArguments(tr, k)
-	c = w.lib.unwrapCall(tr.session, by, kek, blob, append(a, rules(k.Rules)...))
-	c.implied = implied
-	c.identity = slices.Concat(k.Public, k.Check)
-	c.public = only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
+	by, kek, blob := unwrapArguments(w, tr, k)
+	c = w.Lib.UnwrapCall(tr.Session, by, kek, blob, append(a, p11.AttributesOfRules(k.Rules)...))
+	c.Implied = implied
+	c.Identity = slices.Concat(k.Public, k.Check)
+	c.Public = p11.Only(a, pkcs11.CKA_ID, pkcs11.CKA_LABEL)
 	if k.PublicObject {
-		c.public = append(usageOf(pkcs11.CKO_PUBLIC_KEY, k.PublicUsage), attr(pkcs11.CKA_ID, k.PublicStored.ID), attr(pkcs11.CKA_LABEL, k.PublicStored.Label))
+		c.Public = append(p11.UsageOf(pkcs11.CKO_PUBLIC_KEY, k.PublicUsage), p11.Attr(pkcs11.CKA_ID, k.PublicStored.ID),
+			p11.Attr(pkcs11.CKA_LABEL, k.PublicStored.Label))
 	}
 	return c, nil
 }
 
 // usageAndMechanisms returns the attributes for the usages u, and the key's CKA_ALLOWED_MECHANISMS if it has any.
-func usageAndMechanisms(k hsm.Key, u hsm.Usage) attributes {
-	a := usageOf(classOf(k.Class), u)
+func usageAndMechanisms(k hsm.Key, u hsm.Usage) p11.Attributes {
+	a := p11.UsageOf(p11.ClassOf(k.Class), u)
 	if len(k.Mechanisms) > 0 {
 		var b []byte
 		for _, m := range k.Mechanisms {
 			b = binary.NativeEndian.AppendUint64(b, uint64(m))
 		}
-		a = append(a, attr(pkcs11.CKA_ALLOWED_MECHANISMS, b))
+		a = append(a, p11.Attr(pkcs11.CKA_ALLOWED_MECHANISMS, b))
 	}
 	return a
 }
@@ -373,17 +377,10 @@ func mayProve(k hsm.Key) bool {
 		return true
 	}
 	if k.Class == hsm.SecretKey {
-		kt, _ := keyTypeOf(k.Type)
-		t, _ := secretTypeOf(kt)
-		return slices.Contains(k.Mechanisms, uint32(t.mac))
+		kt, _ := tokens.KeyTypeOf(k.Type)
+		t, _ := tokens.SecretTypeOf(kt)
+		return slices.Contains(k.Mechanisms, uint32(t.Mac))
 	}
 	m, _, err := hsm.ProofInput(k, []byte("any"))
 	return err == nil && k.Allows(m)
-}
-
-func classOf(c hsm.Class) uint {
-	if c == hsm.SecretKey {
-		return pkcs11.CKO_SECRET_KEY
-	}
-	return pkcs11.CKO_PRIVATE_KEY
 }

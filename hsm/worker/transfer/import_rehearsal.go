@@ -2,42 +2,38 @@
 // and a test certificate are stored as in a real import, but under a temporary ID and label. They are then found in a second
 // session, used in a third, and removed.
 
-package worker
+package transfer
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// rehearse imports a key under temporary names, uses it as a program would, and removes it.
-func (w *worker) rehearse(tr *transfer, k hsm.Incoming, challenge []byte) error {
-	k, err := underTemporaryNames(k, w.lib.rehearsalID(tr.session))
+// Rehearse imports a key under temporary names, uses it as a program would, and removes it.
+func Rehearse(w *tokens.Worker, tr *Transfer, k hsm.Incoming, challenge []byte) error {
+	k, err := underTemporaryNames(k, w.Lib.RehearsalID(tr.Session))
 	if err != nil {
 		return err
 	}
 
-	_, made, err := w.importOne(tr, k, challenge)
+	_, made, err := importOne(w, tr, k, challenge)
 	if err != nil {
 		return err
 	}
 
-	err = w.useByName(tr.serial, k)
-	left := w.withWriteLock(func() error { return w.lib.removeAll(tr.session, made) })
+	err = useByName(w, tr.Serial, k)
+	left := w.WithWriteLock(func() error { return w.Lib.RemoveAll(tr.Session, made) })
 	if err == nil && left != nil {
-		return &hsm.Error{Code: hsm.Device, Detail: leftBehind(left)}
+		return &hsm.Error{Code: hsm.Device, Detail: p11.LeftBehind(left)}
 	}
-	return notRemoved(err, left)
+	return p11.NotRemoved(err, left)
 }
 
 // underTemporaryNames returns the key with a temporary ID and label that are at least as long as its own, and without the rules
@@ -54,7 +50,7 @@ func underTemporaryNames(k hsm.Incoming, id []byte) (hsm.Incoming, error) {
 	if len(k.Certificates) == 0 {
 		return k, nil
 	}
-	der, err := testCertificate(k.Public, size.certificate)
+	der, err := p11.TestCertificate(k.Public, size.certificate)
 	k.Certificates = []hsm.Certificate{{ID: k.ID, Label: k.Label, DER: der}}
 	return k, err
 }
@@ -82,33 +78,9 @@ func rehearsalCovers(a, b hsm.Incoming) bool {
 	return x.id >= y.id && x.label >= y.label && x.certificate >= y.certificate && shape(a) == shape(b)
 }
 
-// testCertificate returns an expired certificate of about size bytes. It certifies the public key spki if Go knows its type, and
-// otherwise a random one.
-func testCertificate(spki []byte, size int) ([]byte, error) {
-	issuer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-
-	public, err := x509.ParsePKIXPublicKey(spki)
-	if err != nil {
-		public = issuer.Public()
-	}
-
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: hsm.Temporary}}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, public, issuer)
-	if err != nil || len(der) >= size {
-		return der, err
-	}
-
-	// Padding, under the OID arc for examples.
-	c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 999}, Value: make([]byte, size-len(der))}}
-	return x509.CreateCertificate(rand.Reader, c, c, public, issuer)
-}
-
-// findByName lists the objects with an ID, in a session of its own, as a listing of the token would show them.
-func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err error) {
-	found, err = w.listSome(serial, [][]byte{id}, nil)
+// FindByName lists the objects with an ID, in a session of its own, as a listing of the token would show them.
+func FindByName(w *tokens.Worker, serial string, id []byte) (found hsm.Objects, err error) {
+	found, err = w.ListSome(serial, [][]byte{id}, nil)
 	if err == nil && len(found.Keys) != 1 {
 		err = &hsm.Error{Code: hsm.Unsupported, Call: "C_FindObjects",
 			Detail: "a new session does not find the new key by its CKA_ID (C_FindObjects), or cannot read it"}
@@ -117,15 +89,15 @@ func (w *worker) findByName(serial string, id []byte) (found hsm.Objects, err er
 }
 
 // useByName finds the objects of a key in one session, and signs in another, as the daemon does.
-func (w *worker) useByName(serial string, want hsm.Incoming) error {
+func useByName(w *tokens.Worker, serial string, want hsm.Incoming) error {
 	var k hsm.Key
-	err := w.lib.retryPartialRead(func() error {
-		found, err := w.findByName(serial, want.ID)
+	err := w.Lib.RetryPartialRead(func() error {
+		found, err := FindByName(w, serial, want.ID)
 		if err != nil {
 			return err
 		}
 		k = found.Keys[0]
-		return compareListed(found, want)
+		return CompareListed(found, want)
 	})
 	if err != nil {
 		return err
@@ -135,14 +107,14 @@ func (w *worker) useByName(serial string, want hsm.Incoming) error {
 	if !canSign {
 		return nil
 	}
-	return w.withSession(serial, func(_ *openToken, s pkcs11.SessionHandle) error {
-		_, err := w.prove(s, pkcs11.ObjectHandle(k.Ref.Handle), want.Key, challenge())
+	return w.WithSession(serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		_, err := w.Prove(s, pkcs11.ObjectHandle(k.Ref.Handle), want.Key, p11.Challenge())
 		return err
 	})
 }
 
-// compareListed returns an error that names what the listed key lacks, compared with want.
-func compareListed(found hsm.Objects, want hsm.Incoming) error {
+// CompareListed returns an error that names what the listed key lacks, compared with want.
+func CompareListed(found hsm.Objects, want hsm.Incoming) error {
 	var lacks string
 	switch k := found.Keys[0]; {
 	case k.Label != want.Label:

@@ -1,8 +1,8 @@
-// This file passes a package key (see doc.go) on to another receiver. It is unwrapped inside the token, and becomes the package
+// This file passes a package key (see ../doc.go) on to another receiver. It is unwrapped inside the token, and becomes the package
 // key of a new export; the keys that it has wrapped are never unwrapped. The key that unwraps it is the backup key, a master
 // escrow key, or a relay. A relay is a transport key for one job, between a sender and a receiver that have no scheme in common.
 
-package worker
+package transfer
 
 import (
 	"crypto/rand"
@@ -12,6 +12,8 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
@@ -25,19 +27,19 @@ type packageKeyUnwrapper struct {
 	soft   *rsa.PrivateKey // instead of handle, where the worker does RSA-OAEP in software
 }
 
-// relay implements hsm.Token.Relay. The reply's Ephemeral is the relay's public key.
-func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
+// Relay implements hsm.Token.Relay. The reply's Ephemeral is the relay's public key.
+func Relay(w *tokens.Worker, a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 	key := &packageKeyUnwrapper{scheme: a.Scheme}
-	reply.Session, err = w.beginTransfer(a.Serial, func(tr *transfer) (err error) {
+	reply.Session, err = beginTransfer(w, a.Serial, func(tr *Transfer) (err error) {
 		tr.unwrapper = key
-		if a.Scheme == hsm.SchemeRSA && w.relaysInSoftware(tr.session) {
+		if a.Scheme == hsm.SchemeRSA && relaysInSoftware(w, tr.Session) {
 			if key.soft, err = rsa.GenerateKey(rand.Reader, relayBits); err == nil {
 				reply.Ephemeral, err = x509.MarshalPKIXPublicKey(key.soft.Public())
 			}
 			return err
 		}
-		return w.withCreateLock(func() (err error) {
-			key.handle, reply.Ephemeral, err = w.relayKey(tr.session, a.Scheme)
+		return w.WithCreateLock(func() (err error) {
+			key.handle, reply.Ephemeral, err = relayKey(w, tr.Session, a.Scheme)
 			return err
 		})
 	})
@@ -45,32 +47,32 @@ func (w *worker) relay(a hsm.ExportArgs) (reply hsm.ExportReply, err error) {
 	return reply, err
 }
 
-// relaysInSoftware takes worker.lock, and calls padsInSoftware.
-func (w *worker) relaysInSoftware(s pkcs11.SessionHandle) bool {
-	w.lock.Lock()
-	defer w.lock.Unlock()
-	return w.padsInSoftware(s)
+// relaysInSoftware takes Worker.Lock, and calls PadsInSoftware.
+func relaysInSoftware(w *tokens.Worker, s pkcs11.SessionHandle) bool {
+	w.Lock.Lock()
+	defer w.Lock.Unlock()
+	return w.PadsInSoftware(s)
 }
 
-// relayKey creates a transport key in the session. The caller holds worker.lock for writing.
-func (w *worker) relayKey(s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectHandle, []byte, error) {
+// relayKey creates a transport key in the session. The caller holds Worker.Lock for writing.
+func relayKey(w *tokens.Worker, s pkcs11.SessionHandle, scheme string) (pkcs11.ObjectHandle, []byte, error) {
 	switch scheme {
 	case hsm.Scheme:
-		return w.ecPair(s, "P-521", false)
+		return ECPair(w, s, "P-521", false)
 	case hsm.SchemeRSA:
-		public, private, err := w.generateIn(s, hsm.KeySpec{Type: "RSA", Bits: relayBits, Usage: hsm.UseUnwrap}, false)
+		public, private, err := w.GenerateIn(s, hsm.KeySpec{Type: "RSA", Bits: relayBits, Usage: hsm.UseUnwrap}, false)
 		if err != nil {
 			return 0, nil, err
 		}
-		o, err := w.readPublicKey(s, public)
-		return private, publicOf(o), err
+		o, err := w.ReadPublicKey(s, public)
+		return private, p11.PublicOf(o), err
 	}
 	return 0, nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("no relay receives by the scheme %q", scheme)}
 }
 
-// handOn unwraps a package key that was wrapped for the backup key or a relay, and makes it the package key of a new export.
-func (w *worker) handOn(a hsm.HandOnArgs) (hsm.ExportReply, error) {
-	from, err := w.transferByID(a.Session)
+// HandOn unwraps a package key that was wrapped for the backup key or a relay, and makes it the package key of a new export.
+func HandOn(w *tokens.Worker, a hsm.HandOnArgs) (hsm.ExportReply, error) {
+	from, err := transferByID(w, a.Session)
 	if err != nil {
 		return hsm.ExportReply{}, err
 	}
@@ -79,31 +81,31 @@ func (w *worker) handOn(a hsm.HandOnArgs) (hsm.ExportReply, error) {
 	if from.unwrapper == nil {
 		return hsm.ExportReply{}, &hsm.Error{Code: hsm.TooFew, Object: "backup key", Detail: "it is not open"}
 	}
-	return w.beginRelayedExport(from.serial, *from.unwrapper, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
+	return beginRelayedExport(w, from.Serial, *from.unwrapper, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
 }
 
-// rewrap is like handOn, for a package key that was wrapped for a key on the token. It is passed on by the same scheme, which may
+// Rewrap is like HandOn, for a package key that was wrapped for a key on the token. It is passed on by the same scheme, which may
 // be the only one that the token has.
-func (w *worker) rewrap(a hsm.ImportArgs) (hsm.ExportReply, error) {
-	key, err := w.handleOf(a.Transport)
+func Rewrap(w *tokens.Worker, a hsm.ImportArgs) (hsm.ExportReply, error) {
+	key, err := w.HandleOf(a.Transport)
 	if err != nil {
 		return hsm.ExportReply{}, err
 	}
 	e := hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}
-	return w.beginRelayedExport(a.Serial, packageKeyUnwrapper{scheme: a.Scheme, handle: key}, e, a.Scheme != hsm.SchemeRSA)
+	return beginRelayedExport(w, a.Serial, packageKeyUnwrapper{scheme: a.Scheme, handle: key}, e, a.Scheme != hsm.SchemeRSA)
 }
 
 // beginRelayedExport begins an export whose package key is unwrapped from an envelope. If agree is set, it also creates an
 // ephemeral key, so that the package key can be wrapped for receivers by ECDH as well as by RSA.
-func (w *worker) beginRelayedExport(serial string, by packageKeyUnwrapper, e hsm.Envelope, agree bool) (reply hsm.ExportReply, err error) {
+func beginRelayedExport(w *tokens.Worker, serial string, by packageKeyUnwrapper, e hsm.Envelope, agree bool) (reply hsm.ExportReply, err error) {
 	if n := len(e.PackageKey); n == 0 || n > hsm.MaxPackageKey || (n == 40) == (by.scheme == hsm.SchemeRSA) {
 		return reply, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
 	}
-	reply.Session, err = w.beginTransfer(serial, func(tr *transfer) error {
+	reply.Session, err = beginTransfer(w, serial, func(tr *Transfer) error {
 		tr.relayed = true
-		return w.withWriteLock(func() (err error) {
-			if tr.packageKey, err = w.unwrapForRelay(tr.session, by, e); err == nil && agree {
-				tr.ephemeralKey, reply.Ephemeral, err = w.ecPair(tr.session, "P-521", false)
+		return w.WithWriteLock(func() (err error) {
+			if tr.packageKey, err = unwrapForRelay(w, tr.Session, by, e); err == nil && agree {
+				tr.ephemeralKey, reply.Ephemeral, err = ECPair(w, tr.Session, "P-521", false)
 			}
 			return err
 		})
@@ -112,8 +114,8 @@ func (w *worker) beginRelayedExport(serial string, by packageKeyUnwrapper, e hsm
 }
 
 // unwrapForRelay unwraps a package key with the attributes that an export needs: it is extractable, so that it can be wrapped for
-// the next receiver, and may only wrap. The caller holds worker.lock for writing.
-func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, e hsm.Envelope) (pkcs11.ObjectHandle, error) {
+// the next receiver, and may only wrap. The caller holds Worker.Lock for writing.
+func unwrapForRelay(w *tokens.Worker, s pkcs11.SessionHandle, by packageKeyUnwrapper, e hsm.Envelope) (pkcs11.ObjectHandle, error) {
 	wrong := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "package key", Detail: "it is not for this key, or was changed: " + err.Error()}
 	}
@@ -124,22 +126,22 @@ func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, 
 			return wrong(err)
 		}
 		defer clear(value)
-		return w.knownKey(s, value, hsm.UseWrap, true)
+		return w.KnownKey(s, value, hsm.UseWrap, true)
 	}
 
-	how := oaep()
+	how := p11.OAEP()
 	kek := by.handle
 	if by.scheme != hsm.SchemeRSA {
-		derived, err := w.deriveKEK(s, by.handle, e.Ephemeral, e.Context, hsm.UseUnwrap)
+		derived, err := deriveKEK(w, s, by.handle, e.Ephemeral, e.Context, hsm.UseUnwrap)
 		if err != nil {
 			return 0, err
 		}
-		defer w.lib.DestroyObject(s, derived)
-		how = mechanism(w.kwp(s), nil)
+		defer w.Lib.DestroyObject(s, derived)
+		how = p11.Mechanism(w.KWP(s), nil)
 		kek = derived
 	}
 
-	key, err := w.unwrapAES(s, how, kek, e.PackageKey, sessionSecret(pkcs11.CKK_AES, hsm.UseWrap, attr(pkcs11.CKA_EXTRACTABLE, true)))
+	key, err := unwrapAES(w, s, how, kek, e.PackageKey, p11.SessionSecret(pkcs11.CKK_AES, hsm.UseWrap, p11.Attr(pkcs11.CKA_EXTRACTABLE, true)))
 	if err != nil {
 		return wrong(err)
 	}
@@ -147,38 +149,38 @@ func (w *worker) unwrapForRelay(s pkcs11.SessionHandle, by packageKeyUnwrapper, 
 }
 
 // readPackageKey returns the value of a package key. It wraps the key, and unwraps it as a copy that is not sensitive. The caller
-// holds worker.lock for writing.
-func (w *worker) readPackageKey(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
-	kek, err := w.lib.GenerateKey(s, mechanism(pkcs11.CKM_AES_KEY_GEN, nil), sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, aes32()...))
+// holds Worker.Lock for writing.
+func readPackageKey(w *tokens.Worker, s pkcs11.SessionHandle, key pkcs11.ObjectHandle) ([]byte, error) {
+	kek, err := w.Lib.GenerateKey(s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil), p11.SessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, aes32()...))
 	if err != nil {
 		return nil, err
 	}
-	defer w.lib.DestroyObject(s, kek)
+	defer w.Lib.DestroyObject(s, kek)
 
-	blob, err := w.direct.wrapKey(s, w.kwp(s), kek, key, 64)
+	blob, err := w.Direct.WrapKey(s, w.KWP(s), kek, key, 64)
 	if err != nil {
 		return nil, err
 	}
 
-	readable, err := w.lib.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, blob, attributes{
-		attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
-		attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SENSITIVE, false), attr(pkcs11.CKA_EXTRACTABLE, true),
+	readable, err := w.Lib.UnwrapKey(s, p11.Mechanism(w.KWP(s), nil), kek, blob, p11.Attributes{
+		p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
+		p11.Attr(pkcs11.CKA_TOKEN, false), p11.Attr(pkcs11.CKA_SENSITIVE, false), p11.Attr(pkcs11.CKA_EXTRACTABLE, true),
 	})
 	if err != nil {
 		return nil, err
 	}
-	defer w.lib.DestroyObject(s, readable)
+	defer w.Lib.DestroyObject(s, readable)
 
-	values, err := w.direct.attributes(s, readable, []uint{pkcs11.CKA_VALUE})
+	values, err := w.Direct.Attributes(s, readable, []uint{pkcs11.CKA_VALUE})
 	if err == nil && len(values[pkcs11.CKA_VALUE]) != 32 {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: "the module does not show it"}
 	}
 	return values[pkcs11.CKA_VALUE], err
 }
 
-// bond implements hsm.Export.Bond. It wraps a context under the package key, which only a token with that key can do.
-func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
-	tr, err := w.transferByID(a.Session)
+// Bond implements hsm.Export.Bond. It wraps a context under the package key, which only a token with that key can do.
+func Bond(w *tokens.Worker, a hsm.BondArgs) (reply hsm.BytesReply, err error) {
+	tr, err := transferByID(w, a.Session)
 	if err != nil {
 		return reply, err
 	}
@@ -188,15 +190,15 @@ func (w *worker) bond(a hsm.BondArgs) (reply hsm.BytesReply, err error) {
 
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	err = w.withWriteLock(func() error {
-		context, err := w.knownKey(tr.session, a.Context, 0, true)
+	err = w.WithWriteLock(func() error {
+		context, err := w.KnownKey(tr.Session, a.Context, 0, true)
 		if err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(tr.session, context)
-		reply.Bytes, err = w.direct.wrapKey(tr.session, w.kwp(tr.session), tr.packageKey, context, 64)
+		defer w.Lib.DestroyObject(tr.Session, context)
+		reply.Bytes, err = w.Direct.WrapKey(tr.Session, w.KWP(tr.Session), tr.packageKey, context, 64)
 		return err
 	})
 
-	return reply, failure("package key", err)
+	return reply, p11.Failure("package key", err)
 }

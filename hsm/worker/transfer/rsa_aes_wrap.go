@@ -1,9 +1,9 @@
-// This file copies keys by CKM_RSA_AES_KEY_WRAP, for tokens that cannot wrap or unwrap a package key (see doc.go) on its own. The
+// This file copies keys by CKM_RSA_AES_KEY_WRAP, for tokens that cannot wrap or unwrap a package key (see ../doc.go) on its own. The
 // mechanism works "in one step": its output is a new AES key under RSA-OAEP (the head), followed by the key wrapped under that AES
 // key. Exports with it use hsm.SchemeWhole, in which each key has its own package key. Imports can also use it for hsm.SchemeRSA,
 // by joining both parts. Some of these tokens have no session objects either, so their temporary objects are stored on the token.
 
-package worker
+package transfer
 
 import (
 	"cmp"
@@ -13,31 +13,28 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// hasRSAAESWrap reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP, and its profile allows that.
-func (w *worker) hasRSAAESWrap(s pkcs11.SessionHandle) bool {
-	return !w.profile.NoWhole && w.listsMechanism(s, mechRSAAESWrap)
-}
-
-// createTemporary calls create for a session object, and if that fails, for a token object. The template must have temporaryLabel.
-// The caller holds worker.lock for writing.
-func createTemporary(create func(token bool) error) error {
+// CreateTemporary calls create for a session object, and if that fails, for a token object. The template must have p11.TemporaryLabel.
+// The caller holds Worker.Lock for writing.
+func CreateTemporary(create func(token bool) error) error {
 	err := create(false)
-	if err == nil || isTransient(err) {
+	if err == nil || p11.IsTransient(err) {
 		return err
 	}
-	if second := create(true); second == nil || refusesTemplate(err) {
+	if second := create(true); second == nil || p11.RefusesTemplate(err) {
 		return second
 	}
 	return err
 }
 
-// receiverKey creates a temporary object that may wrap, from the RSA public key of a receiver. The caller holds worker.lock for
+// receiverKey creates a temporary object that may wrap, from the RSA public key of a receiver. The caller holds Worker.Lock for
 // writing.
-func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11.ObjectHandle, err error) {
-	kt, numbers, err := publicAttributes(transport, nil)
+func receiverKey(w *tokens.Worker, s pkcs11.SessionHandle, transport []byte) (h pkcs11.ObjectHandle, err error) {
+	kt, numbers, err := p11.PublicAttributes(transport, nil)
 	if err == nil && kt != pkcs11.CKK_RSA {
 		err = &hsm.Error{Code: hsm.BadInput, Detail: "the receiver's transport key is no RSA key"}
 	}
@@ -45,14 +42,15 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 		return 0, err
 	}
 
-	usage := usageOf(pkcs11.CKO_PUBLIC_KEY, hsm.UseWrap)
-	if w.profile.Terse {
-		numbers = attributes{attr(pkcs11.CKA_VALUE, numbers[0].Value)}
+	usage := p11.UsageOf(pkcs11.CKO_PUBLIC_KEY, hsm.UseWrap)
+	if w.Profile.Terse {
+		numbers = p11.Attributes{p11.Attr(pkcs11.CKA_VALUE, numbers[0].Value)}
 	}
 
-	err = createTemporary(func(token bool) (err error) {
-		a := attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), attr(pkcs11.CKA_KEY_TYPE, kt), attr(pkcs11.CKA_TOKEN, token), temporaryLabel}
-		h, err = w.lib.CreateObject(s, slices.Concat(a, numbers, usage))
+	err = CreateTemporary(func(token bool) (err error) {
+		a := p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, kt), p11.Attr(pkcs11.CKA_TOKEN, token),
+			p11.TemporaryLabel}
+		h, err = w.Lib.CreateObject(s, slices.Concat(a, numbers, usage))
 		return err
 	})
 	if err != nil {
@@ -63,76 +61,77 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 
 // algorithmAttributes returns the size or curve of a key, which some tokens need in the template of C_UnwrapKey, although the
 // wrapped key has it.
-func algorithmAttributes(k hsm.Incoming) (attributes, error) {
+func algorithmAttributes(k hsm.Incoming) (p11.Attributes, error) {
 	if k.Class == hsm.SecretKey {
-		return attributes{attr(pkcs11.CKA_VALUE_LEN, cmp.Or(k.Bits/8, len(k.Blob)-8))}, nil
+		return p11.Attributes{p11.Attr(pkcs11.CKA_VALUE_LEN, cmp.Or(k.Bits/8, len(k.Blob)-8))}, nil
 	}
-	_, numbers, err := publicAttributes(k.Public, k.Params)
+	_, numbers, err := p11.PublicAttributes(k.Public, k.Params)
 	if err != nil {
 		return nil, err
 	}
 	if k.Type == "RSA" {
-		return attributes{attr(pkcs11.CKA_MODULUS_BITS, 8*len(numbers[0].Value))}, nil
+		return p11.Attributes{p11.Attr(pkcs11.CKA_MODULUS_BITS, 8*len(numbers[0].Value))}, nil
 	}
 	return numbers[:1], nil // CKA_EC_PARAMS
 }
 
 // openRSAPackageKey unwraps a package key that was wrapped by RSA-OAEP. If the token cannot do that, it sets tr.inOneStep, so that
-// each key is unwrapped together with the package key. The caller holds worker.lock for writing.
-func (w *worker) openRSAPackageKey(tr *transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
-	w.dropPackageKey(tr) // with hsm.SchemeWhole, that of the previous key
+// each key is unwrapped together with the package key. The caller holds Worker.Lock for writing.
+func openRSAPackageKey(w *tokens.Worker, tr *Transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
+	dropPackageKey(w, tr) // with hsm.SchemeWhole, that of the previous key
 	tr.transport = transport
 	tr.wrappedPackageKey = packageKey
-	tr.allowReopening(func() error { return w.openRSAPackageKey(tr, transport, packageKey) })
-	if tr.inOneStep {
+	tr.allowReopening(func() error { return openRSAPackageKey(w, tr, transport, packageKey) })
+	if tr.InOneStep {
 		return nil
 	}
-	err := w.unwrapPackageKey(tr, oaep(), transport, packageKey)
-	if err != nil && w.mayUseOneStep(tr) {
-		tr.inOneStep = true
+	err := unwrapPackageKey(w, tr, p11.OAEP(), transport, packageKey)
+	if err != nil && mayUseOneStep(w, tr) {
+		tr.InOneStep = true
 		err = nil
 	}
 	return err
 }
 
 // mayUseOneStep reports whether an import can still switch to CKM_RSA_AES_KEY_WRAP.
-func (w *worker) mayUseOneStep(tr *transfer) bool {
-	return tr.wrappedPackageKey != nil && !tr.inOneStep && !tr.inTwoSteps && w.hasRSAAESWrap(tr.session)
+func mayUseOneStep(w *tokens.Worker, tr *Transfer) bool {
+	return tr.wrappedPackageKey != nil && !tr.InOneStep && !tr.InTwoSteps && w.HasRSAAESWrap(tr.Session)
 }
 
-// openOwnPackageKey unwraps the package key that comes with a single key in hsm.SchemeWhole. It does nothing in other schemes.
-func (w *worker) openOwnPackageKey(tr *transfer, k hsm.Incoming) error {
+// OpenOwnPackageKey unwraps the package key that comes with a single key in hsm.SchemeWhole. It does nothing in other schemes.
+func OpenOwnPackageKey(w *tokens.Worker, tr *Transfer, k hsm.Incoming) error {
 	if tr.scheme != hsm.SchemeWhole {
 		return nil
 	}
 	if n := len(k.Head); n == 0 || n > hsm.MaxPackageKey {
 		return &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("package key of %d bytes", n)}
 	}
-	return w.withWriteLock(func() error { return w.openRSAPackageKey(tr, tr.transport, k.Head) })
+	return w.WithWriteLock(func() error { return openRSAPackageKey(w, tr, tr.transport, k.Head) })
 }
 
 // unwrapArguments returns the mechanism, the unwrapping key and the wrapped key for C_UnwrapKey. The unwrapping key is the domain
 // key, the package key for the key's class, or in one step the transport key.
-func (w *worker) unwrapArguments(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, key pkcs11.ObjectHandle, blob []byte) {
+func unwrapArguments(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, key pkcs11.ObjectHandle, blob []byte) {
 	switch {
 	case k.Domain != "":
-		return mechanism(w.kwp(tr.session), nil), tr.domainKey, k.Blob
-	case tr.inOneStep:
-		return mechanism(mechRSAAESWrap, rsaAESWrapParameter()), tr.transport, slices.Concat(tr.wrappedPackageKey, k.Blob)
+		return p11.Mechanism(w.KWP(tr.Session), nil), tr.domainKey, k.Blob
+	case tr.InOneStep:
+		return p11.Mechanism(p11.MechRSAAESWrap, p11.RSAAESWrapParameter()), tr.transport, slices.Concat(tr.wrappedPackageKey, k.Blob)
 	case k.Class == hsm.PrivateKey:
-		return mechanism(w.kwp(tr.session), nil), tr.packageKey, k.Blob
+		return p11.Mechanism(w.KWP(tr.Session), nil), tr.packageKey, k.Blob
 	}
-	return mechanism(w.kwp(tr.session), nil), tr.packageKeyForSecrets, k.Blob
+	return p11.Mechanism(w.KWP(tr.Session), nil), tr.packageKeyForSecrets, k.Blob
 }
 
 // wrapRSAAES wraps a key by CKM_RSA_AES_KEY_WRAP, and splits the result into the wrapped AES key and the key under that. transport
-// is the SubjectPublicKeyInfo of receiver. The caller holds worker.lock.
-func (w *worker) wrapRSAAES(s pkcs11.SessionHandle, receiver pkcs11.ObjectHandle, transport []byte, key pkcs11.ObjectHandle) (head, blob []byte, err error) {
+// is the SubjectPublicKeyInfo of receiver. The caller holds Worker.Lock.
+func wrapRSAAES(w *tokens.Worker, s pkcs11.SessionHandle, receiver pkcs11.ObjectHandle, transport []byte,
+	key pkcs11.ObjectHandle) (head, blob []byte, err error) {
 	size, err := rsaSize(transport)
 	if err != nil {
 		return nil, nil, err
 	}
-	whole, err := w.direct.wrapKey(s, mechRSAAESWrap, receiver, key, hsm.MaxPackageKey+hsm.MaxWrapped)
+	whole, err := w.Direct.WrapKey(s, p11.MechRSAAESWrap, receiver, key, hsm.MaxPackageKey+hsm.MaxWrapped)
 	if err == nil && len(whole) < size+16 {
 		err = &hsm.Error{Code: hsm.Unsupported, Detail: fmt.Sprintf("CKM_RSA_AES_KEY_WRAP gave %d bytes", len(whole))}
 	}

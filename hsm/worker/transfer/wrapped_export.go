@@ -1,7 +1,7 @@
-// This file wraps a key for another system (see hsm/wrapped.go). It is an export of one key, whose package key (see doc.go) is the fresh
+// This file wraps a key for another system (see hsm/wrapped.go). It is an export of one key, whose package key (see ../doc.go) is the fresh
 // AES key of the format. All happens in one call and one session, so no key outlives it.
 
-package worker
+package transfer
 
 import (
 	"cmp"
@@ -10,74 +10,76 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// exportHashes implements hsm.Token.ExportHashes.
-func (w *worker) exportHashes(a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
-	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) (err error) {
-		reply.Hashes, _, err = w.testExportHashes(s, 0)
+// ExportHashes implements hsm.Token.ExportHashes.
+func ExportHashes(w *tokens.Worker, a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
+	err = w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) (err error) {
+		reply.Hashes, _, err = testExportHashes(w, s, 0)
 		return err
 	})
-	return reply, failure("token "+a.Serial, err)
+	return reply, p11.Failure("token "+a.Serial, err)
 }
 
-func (w *worker) testExportHashes(s pkcs11.SessionHandle, wanted crypto.Hash) (hashes []crypto.Hash, inOneStep bool, err error) {
-	if w.profile.Creation != hsm.ByTemplate || w.profile.KeysStay { // such a device may keep a test key for good
+func testExportHashes(w *tokens.Worker, s pkcs11.SessionHandle, wanted crypto.Hash) (hashes []crypto.Hash, inOneStep bool, err error) {
+	if w.Profile.Creation != hsm.ByTemplate || w.Profile.KeysStay { // such a device may keep a test key for good
 		return nil, false, &hsm.Error{Code: hsm.Unsupported, Detail: "the device lets no key leave through PKCS#11"}
 	}
-	err = w.withWriteLock(func() (err error) {
-		hashes, inOneStep, err = w.workingHashes(s, wanted, func(h oaepHash) error { return w.testExportHash(s, h) })
+	err = w.WithWriteLock(func() (err error) {
+		hashes, inOneStep, err = workingHashes(w, s, wanted, func(h p11.OAEPHash) error { return testExportHash(w, s, h) })
 		return err
 	})
 	return hashes, inOneStep, err
 }
 
-// wrapFor implements hsm.Token.WrapFor.
-func (w *worker) wrapFor(a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
+// WrapFor implements hsm.Token.WrapFor.
+func WrapFor(w *tokens.Worker, a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
 	if err := checkMayLeave(a.Key); err != nil {
-		return reply, failure("key "+a.Key.Name(), err)
+		return reply, p11.Failure("key "+a.Key.Name(), err)
 	}
 	if size, err := rsaSize(a.Recipient); err != nil || size < 256 || size > 1024 {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "the recipient needs an RSA key with 2048 to 8192 bits"}
 	}
-	h, err := oaepHashOf(a.Hash)
+	h, err := p11.OAEPHashOf(a.Hash)
 	if err != nil {
 		return reply, err
 	}
 
-	err = w.withSession(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
-		_, inOneStep, err := w.testExportHashes(s, a.Hash)
+	err = w.WithSession(a.Serial, func(t *tokens.OpenToken, s pkcs11.SessionHandle) error {
+		_, inOneStep, err := testExportHashes(w, s, a.Hash)
 		if err != nil {
 			return err
 		}
 
 		// The transfer has no domain, so a domain key never wraps for it.
-		tr := &transfer{serial: a.Serial, token: t, session: s}
-		head, err := w.beginWrapFor(tr, a.Recipient, h, inOneStep)
+		tr := &Transfer{Serial: a.Serial, Token: t, Session: s}
+		head, err := beginWrapFor(w, tr, a.Recipient, h, inOneStep)
 		if err != nil {
 			return err
 		}
 
-		wrapped := w.wrapKeys(tr, []hsm.Ref{a.Key.Ref})[0]
+		wrapped := WrapKeys(w, tr, []hsm.Ref{a.Key.Ref})[0]
 		if wrapped.Err != nil {
 			return wrapped.Err
 		}
-		if reply.CheckValue, err = w.proveWrapped(tr, hsm.Incoming{Key: a.Key, Blob: wrapped.Blob}); err != nil {
+		if reply.CheckValue, err = proveWrapped(w, tr, hsm.Incoming{Key: a.Key, Blob: wrapped.Blob}); err != nil {
 			return err
 		}
 
 		reply.File = slices.Concat(head, wrapped.Head, wrapped.Blob) // only one of the heads is set
 		return nil
 	})
-	return reply, failure("key "+a.Key.Name(), err)
+	return reply, p11.Failure("key "+a.Key.Name(), err)
 }
 
 // checkMayLeave refuses keys that must stay, or that cannot prove their identity. Not every module enforces the attributes.
 func checkMayLeave(k hsm.Key) error {
 	unsupported := func(why string) error { return &hsm.Error{Code: hsm.Unsupported, Detail: why} }
 	switch {
-	case isOwnID(k.ID):
+	case p11.IsOwnID(k.ID):
 		return unsupported("Keyferry's own keys never leave their token")
 	case !k.Extractable:
 		return &hsm.Error{Code: hsm.NotExtractable}
@@ -92,9 +94,9 @@ func checkMayLeave(k hsm.Key) error {
 }
 
 // beginWrapFor creates the package key of tr, and returns it wrapped for the recipient. In one step, the module does that with each key.
-func (w *worker) beginWrapFor(tr *transfer, recipient []byte, h oaepHash, inOneStep bool) (head []byte, err error) {
-	err = w.withWriteLock(func() (err error) {
-		if tr.receiver, err = w.receiverKey(tr.session, recipient); err != nil {
+func beginWrapFor(w *tokens.Worker, tr *Transfer, recipient []byte, h p11.OAEPHash, inOneStep bool) (head []byte, err error) {
+	err = w.WithWriteLock(func() (err error) {
+		if tr.receiver, err = receiverKey(w, tr.Session, recipient); err != nil {
 			return err
 		}
 		if inOneStep {
@@ -103,22 +105,22 @@ func (w *worker) beginWrapFor(tr *transfer, recipient []byte, h oaepHash, inOneS
 			return nil
 		}
 
-		if err := w.checkKWP(tr.session); err != nil {
+		if err := checkKWP(w, tr.Session); err != nil {
 			return err
 		}
-		if _, err := w.createPackageKey(tr, hsm.SchemeRSA); err != nil {
+		if _, err := createPackageKey(w, tr, hsm.SchemeRSA); err != nil {
 			return err
 		}
-		head, err = w.direct.wrapOAEP(tr.session, h, tr.receiver, tr.packageKey)
+		head, err = w.Direct.WrapOAEP(tr.Session, h, tr.receiver, tr.packageKey)
 		return err
 	})
 	return head, err
 }
 
 // checkKWP refuses a token whose wrapping differs from RFC 5649. It would open its own file, but no other system could.
-// The caller holds worker.lock for writing.
-func (w *worker) checkKWP(s pkcs11.SessionHandle) error {
-	if err := w.testKWP(s, w.kwp(s)); hsm.CodeOf(err) == hsm.Unsupported || isTransient(err) {
+// The caller holds Worker.Lock for writing.
+func checkKWP(w *tokens.Worker, s pkcs11.SessionHandle) error {
+	if err := w.TestKWP(s, w.KWP(s)); hsm.CodeOf(err) == hsm.Unsupported || p11.IsTransient(err) {
 		return err
 	}
 	return nil // also if the token takes no known key for the test
@@ -126,27 +128,27 @@ func (w *worker) checkKWP(s pkcs11.SessionHandle) error {
 
 // proveWrapped shows that a blob has the key that was asked for, because the handle may refer to another one by now. It unwraps the
 // blob again. If the token cannot, the original proves itself. It returns the CKA_CHECK_VALUE of an AES key, if it can be computed.
-func (w *worker) proveWrapped(tr *transfer, k hsm.Incoming) (checkValue []byte, err error) {
+func proveWrapped(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (checkValue []byte, err error) {
 	var trial error = &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap the key for a check"}
-	reverse := &transfer{serial: tr.serial, token: tr.token, session: tr.session}
+	reverse := &Transfer{Serial: tr.Serial, Token: tr.Token, Session: tr.Session}
 	if tr.scheme != hsm.SchemeWhole {
-		trial = w.withWriteLock(func() error { return w.reopenPackageKey(tr, reverse) })
+		trial = w.WithWriteLock(func() error { return reopenPackageKey(w, tr, reverse) })
 	}
 	if trial == nil {
-		_, trial = w.tryOne(reverse, k, challenge())
+		_, trial = tryOne(w, reverse, k, p11.Challenge())
 	}
 
 	switch {
 	case trial == nil && k.Class == hsm.SecretKey:
-		values, _ := w.checkValuesOf(reverse, k.Blob) // the key is proved, and has its Check in any case
+		values, _ := checkValuesOf(w, reverse, k.Blob) // the key is proved, and has its Check in any case
 		return values.encrypted[:min(3, len(values.encrypted))], nil
 	case trial == nil:
 		return nil, nil
 	case !errors.Is(trial, hsm.NotProved):
-		_, err = w.proveKey(tr, pkcs11.ObjectHandle(k.Ref.Handle), k, challenge())
+		_, err = proveKey(w, tr, pkcs11.ObjectHandle(k.Ref.Handle), k, p11.Challenge())
 		if err == nil {
 			return nil, nil
 		}
 	}
-	return nil, &hsm.Error{Code: hsm.InDoubt, Detail: "the wrapped key has not proved its identity: " + noteOf(cmp.Or(err, trial))}
+	return nil, &hsm.Error{Code: hsm.InDoubt, Detail: "the wrapped key has not proved its identity: " + p11.NoteOf(cmp.Or(err, trial))}
 }

@@ -1,7 +1,7 @@
-// This file opens a key that another system has wrapped (see hsm/wrapped.go). The file's AES key becomes the package key (see doc.go) of
+// This file opens a key that another system has wrapped (see hsm/wrapped.go). The file's AES key becomes the package key (see ../doc.go) of
 // an ordinary import, which proves and stores the key.
 
-package worker
+package transfer
 
 import (
 	"bytes"
@@ -11,20 +11,22 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/worker/p11"
+	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/miekg/pkcs11"
 )
 
-// importHashes implements hsm.Token.ImportHashes.
-func (w *worker) importHashes(a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
-	err = w.withSession(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) (err error) {
-		reply.Hashes, _, err = w.testImportHashes(s, a.Key, 0)
+// ImportHashes implements hsm.Token.ImportHashes.
+func ImportHashes(w *tokens.Worker, a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
+	err = w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) (err error) {
+		reply.Hashes, _, err = testImportHashes(w, s, a.Key, 0)
 		return err
 	})
-	return reply, failure("token "+a.Serial, err)
+	return reply, p11.Failure("token "+a.Serial, err)
 }
 
-func (w *worker) testImportHashes(s pkcs11.SessionHandle, importKey hsm.Key, wanted crypto.Hash) (hashes []crypto.Hash, inOneStep bool, err error) {
-	key, err := w.handleOf(importKey.Ref)
+func testImportHashes(w *tokens.Worker, s pkcs11.SessionHandle, importKey hsm.Key, wanted crypto.Hash) (hashes []crypto.Hash, inOneStep bool, err error) {
+	key, err := w.HandleOf(importKey.Ref)
 	if err != nil {
 		return nil, false, err
 	}
@@ -34,16 +36,16 @@ func (w *worker) testImportHashes(s pkcs11.SessionHandle, importKey hsm.Key, wan
 		return nil, false, &hsm.Error{Code: hsm.BadInput, Detail: "the import key is no RSA key"}
 	}
 
-	err = w.withWriteLock(func() (err error) {
-		hashes, inOneStep, err = w.workingHashes(s, wanted, func(h oaepHash) error { return w.testImportHash(s, h, key, public) })
+	err = w.WithWriteLock(func() (err error) {
+		hashes, inOneStep, err = workingHashes(w, s, wanted, func(h p11.OAEPHash) error { return testImportHash(w, s, h, key, public) })
 		return err
 	})
 	return hashes, inOneStep, err
 }
 
-// openWrapped implements hsm.Token.OpenWrapped.
-func (w *worker) openWrapped(a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
-	h, err := oaepHashOf(a.Hash)
+// OpenWrapped implements hsm.Token.OpenWrapped.
+func OpenWrapped(w *tokens.Worker, a hsm.WrappedArgs) (reply hsm.WrappedReply, err error) {
+	h, err := p11.OAEPHashOf(a.Hash)
 	if err != nil {
 		return reply, err
 	}
@@ -53,65 +55,65 @@ func (w *worker) openWrapped(a hsm.WrappedArgs) (reply hsm.WrappedReply, err err
 	}
 
 	reply.Incoming.Blob = a.File[size:]
-	reply.Session, err = w.beginTransfer(a.Serial, func(tr *transfer) error {
-		_, inOneStep, err := w.testImportHashes(tr.session, a.Key, a.Hash)
+	reply.Session, err = beginTransfer(w, a.Serial, func(tr *Transfer) error {
+		_, inOneStep, err := testImportHashes(w, tr.Session, a.Key, a.Hash)
 		if err != nil {
 			return err
 		}
 
 		tr.domain = a.Domain
 		tr.transport = pkcs11.ObjectHandle(a.Key.Ref.Handle)
-		tr.inOneStep = inOneStep
+		tr.InOneStep = inOneStep
 		if inOneStep {
 			reply.Incoming.Head = a.File[:size]
 		}
-		if err := w.withWriteLock(func() error { return w.openHead(tr, h, a.File[:size]) }); err != nil {
+		if err := w.WithWriteLock(func() error { return openHead(w, tr, h, a.File[:size]) }); err != nil {
 			return err
 		}
 
 		if a.CheckValue != nil {
-			if reply.Incoming.Key, err = w.identifyAES(tr, reply.Incoming.Blob, a.CheckValue); err != nil {
+			if reply.Incoming.Key, err = identifyAES(w, tr, reply.Incoming.Blob, a.CheckValue); err != nil {
 				return err
 			}
 		}
-		return w.noteExistingObjects(tr)
+		return noteExistingObjects(w, tr)
 	})
 	return reply, err
 }
 
-// openHead unwraps the AES key of a file as the package key of tr. The caller holds worker.lock for writing.
-func (w *worker) openHead(tr *transfer, h oaepHash, head []byte) (err error) {
-	if h.hash == crypto.SHA256 { // this allows CKM_RSA_AES_KEY_WRAP
+// openHead unwraps the AES key of a file as the package key of tr. The caller holds Worker.Lock for writing.
+func openHead(w *tokens.Worker, tr *Transfer, h p11.OAEPHash, head []byte) (err error) {
+	if h.Hash == crypto.SHA256 { // this allows CKM_RSA_AES_KEY_WRAP
 		tr.wrappedPackageKey = head
 	}
-	if tr.inOneStep {
+	if tr.InOneStep {
 		return nil
 	}
 
-	tr.allowReopening(func() error { return w.openHead(tr, h, head) })
+	tr.allowReopening(func() error { return openHead(w, tr, h, head) })
 	unwrap := func(more ...*pkcs11.Attribute) (pkcs11.ObjectHandle, error) {
-		a := sessionSecret(pkcs11.CKK_AES, hsm.UseUnwrap, attr(pkcs11.CKA_EXTRACTABLE, false))
-		return w.lib.UnwrapKey(tr.session, h.oaep(), tr.transport, head, append(a, more...))
+		a := p11.SessionSecret(pkcs11.CKK_AES, hsm.UseUnwrap, p11.Attr(pkcs11.CKA_EXTRACTABLE, false))
+		return w.Lib.UnwrapKey(tr.Session, h.OAEP(), tr.transport, head, append(a, more...))
 	}
 
-	tr.packageKey, err = w.confinedTo(tr, pkcs11.CKO_PRIVATE_KEY, unwrap)
+	tr.packageKey, err = confinedTo(w, tr, pkcs11.CKO_PRIVATE_KEY, unwrap)
 	if err == nil {
-		tr.packageKeyForSecrets, err = w.confinedTo(tr, pkcs11.CKO_SECRET_KEY, unwrap)
+		tr.packageKeyForSecrets, err = confinedTo(w, tr, pkcs11.CKO_SECRET_KEY, unwrap)
 	}
-	if err != nil && !isTransient(err) {
+	if err != nil && !p11.IsTransient(err) {
 		return &hsm.Error{Code: hsm.BadCiphertext} // the same for each fault of the padding, against Manger's attack
 	}
 	return err
 }
 
 // identifyAES compares a wrapped AES key with the check value that another system has shown, and describes it for an import.
-func (w *worker) identifyAES(tr *transfer, blob, checkValue []byte) (hsm.Key, error) {
+func identifyAES(w *tokens.Worker, tr *Transfer, blob, checkValue []byte) (hsm.Key, error) {
 	if n := len(blob); n != 24 && n != 32 && n != 40 {
 		return hsm.Key{}, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("%d bytes is no length of a wrapped AES key", n)}
 	}
 
-	values, err := w.checkValuesOf(tr, blob)
-	if tr.inOneStep && hsm.CodeOf(err) == hsm.BadWrapped { // the length is right, so the first part is the likely cause
+	values, err := checkValuesOf(w, tr, blob)
+	if tr.InOneStep && hsm.CodeOf(err) == hsm.BadWrapped { // the length is right, so the first part is the likely cause
 		return hsm.Key{}, &hsm.Error{Code: hsm.BadCiphertext}
 	}
 	if err != nil {
@@ -133,31 +135,31 @@ type checkValues struct {
 }
 
 // checkValuesOf unwraps an AES key as a session object, and computes its check values.
-func (w *worker) checkValuesOf(tr *transfer, blob []byte) (values checkValues, err error) {
+func checkValuesOf(w *tokens.Worker, tr *Transfer, blob []byte) (values checkValues, err error) {
 	k := hsm.Incoming{Key: hsm.Key{Class: hsm.SecretKey, Type: hsm.AES}, Blob: blob}
 	zeros := make([]byte, aes.BlockSize)
-	s := tr.session
+	s := tr.Session
 
-	err = w.withWriteLock(func() error {
+	err = w.WithWriteLock(func() error {
 		var h pkcs11.ObjectHandle
 		unwrap := func() (err error) {
-			h, err = w.unwrapToSession(tr, k, hsm.UseSign|hsm.UseEncrypt)
+			h, err = unwrapToSession(w, tr, k, hsm.UseSign|hsm.UseEncrypt)
 			return err
 		}
-		if err := w.retryUnconfined(tr, unwrap(), unwrap); err != nil {
+		if err := retryUnconfined(w, tr, unwrap(), unwrap); err != nil {
 			return err
 		}
-		defer w.lib.DestroyObject(s, h)
+		defer w.Lib.DestroyObject(s, h)
 
-		if w.lib.EncryptInit(s, mechanism(pkcs11.CKM_AES_CBC, zeros), h) == nil { // the same as ECB, which some HSMs forbid
-			values.encrypted, _ = w.lib.Encrypt(s, zeros)
+		if w.Lib.EncryptInit(s, p11.Mechanism(pkcs11.CKM_AES_CBC, zeros), h) == nil { // the same as ECB, which some HSMs forbid
+			values.encrypted, _ = w.Lib.Encrypt(s, zeros)
 		}
-		if w.lib.SignInit(s, mechanism(pkcs11.CKM_AES_CMAC, nil), h) == nil {
-			values.cmac, _ = w.lib.Sign(s, zeros)
+		if w.Lib.SignInit(s, p11.Mechanism(pkcs11.CKM_AES_CMAC, nil), h) == nil {
+			values.cmac, _ = w.Lib.Sign(s, zeros)
 		}
 
 		var err error
-		values.own, err = w.macWith(s, h, pkcs11.CKM_AES_CMAC)
+		values.own, err = w.MacWith(s, h, pkcs11.CKM_AES_CMAC)
 		return err
 	})
 	return values, err
