@@ -139,7 +139,7 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 type peerAnswer struct {
 	Error    string         `json:"error,omitempty"`
 	Refused  bool           `json:"refused,omitempty"` // nothing was done
-	Untried  bool           `json:"untried,omitempty"` // no token has checked the code; older nodes never say so
+	Untried  bool           `json:"untried,omitempty"` // no token has checked the code
 	Openings []acts.Opening `json:"openings,omitempty"`
 }
 
