@@ -73,7 +73,7 @@ func (a *App) AddReview(c *cobra.Command) {
 func (a *App) printDryRun(c *cobra.Command, r review.Review) error {
 	printReview(a.Out, r)
 	if !r.Asks() {
-		fmt.Fprintln(a.Out, "Nobody would gain access, no known program would stop, and no key would lose a copy.")
+		fmt.Fprintln(a.Out, "Nobody would gain access to an existing key, no known program would stop, and no key would lose a copy.")
 	}
 
 	var flags []string
