@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // An action is something that a person, a client or another program does.
@@ -15,8 +17,8 @@ type action struct {
 	hows   []string // its variants; one that is listed twice is chosen twice as often
 	ops    string   // the operations of the API that it calls, separated by spaces
 
-	when func(w *world, t target) bool  // the precondition; nil if there is none
-	run  func(w *world, t target) error // acts, and updates the record
+	when func(w *world.World, t world.Target) bool  // the precondition; nil if there is none
+	run  func(w *world.World, t world.Target) error // acts, and updates the record
 }
 
 // params is the set of arguments that the steps of an action have.
@@ -28,17 +30,10 @@ const (
 	aSlot                        // a slot
 	aClient                      // the name of a signing client
 	aKey                         // a key, which implies its slot
-	aNumber                      // step.fresh
+	aNumber                      // Step.Fresh
 	seatOfKey = aNode | aKey
 	aSeat     = aNode | aSlot
 )
-
-// A target is a step with its arguments looked up.
-type target struct {
-	step
-	m *machine // nil if the node is not a member
-	k *key
-}
 
 // actions is set by init, because some actions consist of others.
 var actions []action
@@ -59,82 +54,82 @@ func actionNamed(name string) *action {
 }
 
 // resolve looks up the arguments of a step, and reports whether it is possible now.
-func (w *world) resolve(s step) (target, bool) {
-	a := actionNamed(s.action)
-	t := target{step: s, m: w.member(s.node), k: w.key(s.key)}
-	if (a.takes&aNode != 0 && (t.m == nil || !t.m.running())) || (a.takes&aKey != 0 && t.k == nil) {
+func resolve(w *world.World, s world.Step) (world.Target, bool) {
+	a := actionNamed(s.Action)
+	t := world.Target{Step: s, M: w.Member(s.Node), K: w.Key(s.Key)}
+	if (a.takes&aNode != 0 && (t.M == nil || !t.M.Running())) || (a.takes&aKey != 0 && t.K == nil) {
 		return t, false
 	}
-	if t.k != nil {
-		t.slot = t.k.slot
+	if t.K != nil {
+		t.Slot = t.K.Slot
 	}
 	// A token that has failed can only be repaired or removed.
-	if t.m != nil && t.m.failed(t.slot) && s.action != "repair-token" && s.action != "remove-slot" {
+	if t.M != nil && t.M.Failed(t.Slot) && s.Action != "repair-token" && s.Action != "remove-slot" {
 		return t, false
 	}
-	return t, w.fits(t) && (a.when == nil || a.when(w, t))
+	return t, fits(w, t) && (a.when == nil || a.when(w, t))
 }
 
 var errSkipped = errors.New("the step is not possible now")
 
 // do carries out a step, and waits until the cluster has settled. The promises also hold after a refusal.
-func (w *world) do(s step) error {
-	targets := w.targets(s)
+func do(w *world.World, s world.Step) error {
+	targets := targets(w, s)
 	if len(targets) == 0 {
 		return errSkipped
 	}
-	if disturbs(s.action) {
-		w.reviews.disturbed++
-		defer func() { w.reviews.disturbed-- }()
+	if disturbs(s.Action) {
+		w.Reviews.Disturbed++
+		defer func() { w.Reviews.Disturbed-- }()
 	}
 
-	w.note("# %s", s)
-	w.reviews.raced = len(targets) > 1
-	err := w.together(actionNamed(s.action), targets)
-	if w.ended || (err != nil && !refused(err)) {
+	w.Note("# %s", s)
+	w.Reviews.Raced = len(targets) > 1
+	err := together(w, actionNamed(s.Action), targets)
+	if w.Ended || (err != nil && !world.Refused(err)) {
 		return err
 	}
-	return cmp.Or(w.check(targets[0]), err)
+	return cmp.Or(check(w, targets[0]), err)
 }
 
 // check waits until the cluster has settled after a step, compares its effects with its dry runs, and tries who has access.
-func (w *world) check(t target) error {
-	if err := w.readmit(); err != nil {
+func check(w *world.World, t world.Target) error {
+	if err := readmit(w); err != nil {
 		return err
 	}
-	if err := w.settle(); err != nil {
+	if err := w.Settle(); err != nil {
 		return err
 	}
-	if err := w.checkReviews(t); err != nil {
+	if err := w.CheckReviews(t); err != nil {
 		return err
 	}
-	if err := w.followNodeAgents(); err != nil {
+	if err := w.FollowNodeAgents(); err != nil {
 		return err
 	}
-	return w.checkAccess(t)
+	return w.CheckAccess(t)
 }
 
 // candidates returns the steps of an action that are possible now.
-func (w *world) candidates(a action, fresh int) (list []step) {
+func candidates(w *world.World, a action, fresh int) (list []world.Step) {
 	nodes := []string{""}
 	slots := []string{""}
 	clients := []string{""}
 	keys := []int{0}
 	hows := []string{""}
 	if a.takes&(aNode|anyNode) != 0 {
-		nodes = nodeNames
+		nodes = world.NodeNames
 	}
 	if a.takes&aSlot != 0 {
-		slots = slotNames
+		slots = world.SlotNames
 	}
 	if a.takes&aClient != 0 {
-		clients = clientNames
+		clients = world.ClientNames
 	}
 
 	if a.takes&aKey != 0 {
 		keys = nil
-		for _, k := range w.keys {
-			keys = append(keys, k.number)
+		for _, k := range w.Keys {
+			keys = append(keys, k.Number)
 		}
 	}
 
@@ -150,14 +145,14 @@ func (w *world) candidates(a action, fresh int) (list []step) {
 			for _, client := range clients {
 				for _, key := range keys {
 					for _, how := range hows {
-						list = append(list, step{a.name, node, slot, client, key, fresh, how})
+						list = append(list, world.Step{Action: a.name, Node: node, Slot: slot, Client: client, Key: key, Fresh: fresh, How: how})
 					}
 				}
 			}
 		}
 	}
 
-	return slices.DeleteFunc(list, func(s step) bool { _, possible := w.resolve(s); return !possible })
+	return slices.DeleteFunc(list, func(s world.Step) bool { _, possible := resolve(w, s); return !possible })
 }
 
 // A chooser picks the steps of one history. It leaves some actions out and favors others, because an even mix rarely gets deep into
@@ -178,8 +173,8 @@ func newChooser(seed uint64) *chooser {
 	if n < len(themes) {
 		c.theme = themes[n]
 		// The second slot is preferred in three of four histories, because only it has generated codes and a domain.
-		c.slot = slotNames[min(1, c.random.IntN(4))]
-		c.node = nodeNames[c.random.IntN(len(nodeNames))]
+		c.slot = world.SlotNames[min(1, c.random.IntN(4))]
+		c.node = world.NodeNames[c.random.IntN(len(world.NodeNames))]
 	}
 
 	for _, a := range actions {
@@ -201,14 +196,14 @@ func aboutAccess(a action) bool {
 }
 
 // next returns the step with a number. The first ones create keys.
-func (c *chooser) next(w *world, number int) step {
+func (c *chooser) next(w *world.World, number int) world.Step {
 	if number > 2 && c.random.IntN(6) > 0 {
 		if s, found := c.themed(w, number); found {
 			return s
 		}
 	}
 
-	chosen := step{action: "mend", fresh: number}
+	chosen := world.Step{Action: "mend", Fresh: number}
 	total := 0
 	for i, a := range actions {
 		weight := c.weights[i]
@@ -219,7 +214,7 @@ func (c *chooser) next(w *world, number int) step {
 			continue
 		}
 		// Weighted reservoir sampling: each possible action ends up chosen in proportion to its weight.
-		if list := w.candidates(a, number); len(list) > 0 && weight > 0 {
+		if list := candidates(w, a, number); len(list) > 0 && weight > 0 {
 			if total += weight; c.random.IntN(total) < weight {
 				chosen = c.pick(w, list)
 			}
@@ -230,10 +225,16 @@ func (c *chooser) next(w *world, number int) step {
 }
 
 // ending returns the restore with which a history ends. Two in three compare protections, if the program can take part in that.
-func (c *chooser) ending(w *world, number int) step {
-	compared := w.candidates(*actionNamed(comparedRestore), number)
+func (c *chooser) ending(w *world.World, number int) world.Step {
+	compared := candidates(w, *actionNamed(comparedRestore), number)
 	if len(compared) == 0 || c.random.IntN(3) == 0 {
-		return step{action: "restore-cluster", fresh: number}
+		return world.Step{Action: "restore-cluster", Fresh: number}
 	}
 	return compared[c.random.IntN(len(compared))]
+}
+
+// disturbs reports whether an action is a fault or a recovery. The keys and grants that it takes or brings back are in no dry run.
+func disturbs(name string) bool {
+	others := []string{"fail-token", "repair-token", "force-recovery", "force-lagging-node", "return-node", "give-way", "restore-cluster", comparedRestore}
+	return slices.Contains(others, name) || slices.ContainsFunc(machineActions(), func(a action) bool { return a.name == name })
 }

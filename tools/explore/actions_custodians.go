@@ -6,127 +6,122 @@ import (
 	"maps"
 	"slices"
 	"strings"
-)
 
-// Both custodians are needed. One has a passphrase, and the other a card.
-const (
-	withPhrase = "finn"
-	withCard   = "gina"
-	passphrase = "amber kettle 93 orchard walnut"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
-
-var custodians = []string{withPhrase, withCard}
 
 var custodianActions = []action{
 	{name: "appoint-custodians", weight: 1, takes: aNode, ops: "SetCustodianPassphrase CreateCustodianCardRequest AddCustodianCard",
-		when: func(w *world, t target) bool { return w.program.domains && !hasCustodians(w, t) }, run: (*world).appointCustodians},
+		when: func(w *world.World, t world.Target) bool { return w.Program.Domains && !hasCustodians(w, t) }, run: appointCustodians},
 	{name: "share-slot", weight: 8, takes: aSeat, hows: []string{"here", "all"}, ops: "SetCustody PrepareCustody ActivateSlots CreateShareRequest",
-		run: (*world).shareSlot,
-		when: func(w *world, t target) bool {
-			return hasCustodians(w, t) && !w.lockedOut && t.m.open(t.slot) && w.allOpen(t.slot)
+		run: shareSlot,
+		when: func(w *world.World, t world.Target) bool {
+			return hasCustodians(w, t) && !w.LockedOut && t.M.Open(t.Slot) && allOpen(w, t.Slot)
 		}},
-	{name: "unshare-slot", weight: 2, takes: aSeat, ops: "LeaveCustody", when: sharedAndOpen, run: (*world).unshareSlot},
-	{name: "replace-shares", weight: 3, takes: aSeat, when: sharedAndOpen, run: (*world).replaceShares},
+	{name: "unshare-slot", weight: 2, takes: aSeat, ops: "LeaveCustody", when: sharedAndOpen, run: unshareSlot},
+	{name: "replace-shares", weight: 3, takes: aSeat, when: sharedAndOpen, run: replaceShares},
 	{name: "change-custodian", weight: 3, takes: aNode, hows: []string{"disable", "role", "card"}, ops: "RemoveCustodianCard",
-		when: hasCustodians, run: (*world).changeCustodian},
-	{name: "reinstate-custodians", weight: 6, takes: aNode, when: func(w *world, _ target) bool { return w.lockedOut },
-		run: func(w *world, t target) error { return w.reinstate(t.m) }},
+		when: hasCustodians, run: changeCustodian},
+	{name: "reinstate-custodians", weight: 6, takes: aNode, when: func(w *world.World, _ world.Target) bool { return w.LockedOut },
+		run: func(w *world.World, t world.Target) error { return reinstate(w, t.M) }},
 }
 
-func hasCustodians(w *world, _ target) bool { return w.people[withCard].password != "" }
-
-func sharedAndOpen(w *world, t target) bool {
-	return !w.lockedOut && t.m.open(t.slot) && t.m.shared(t.slot)
+func hasCustodians(w *world.World, _ world.Target) bool {
+	return w.People[world.WithCard].Password != ""
 }
 
-func (w *world) allOpen(slot string) bool {
-	return !slices.ContainsFunc(w.members, func(m *machine) bool { return m.seats[slot] != nil && !m.open(slot) })
+func sharedAndOpen(w *world.World, t world.Target) bool {
+	return !w.LockedOut && t.M.Open(t.Slot) && t.M.Shared(t.Slot)
 }
 
-func (w *world) appointCustodians(t target) error {
-	for _, name := range custodians {
-		if err := w.appoint(t.m, name, "crypto-user", ""); err != nil {
+func allOpen(w *world.World, slot string) bool {
+	return !slices.ContainsFunc(w.Members, func(m *world.Machine) bool { return m.Seats[slot] != nil && !m.Open(slot) })
+}
+
+func appointCustodians(w *world.World, t world.Target) error {
+	for _, name := range world.Custodians {
+		if err := appoint(w, t.M, name, "crypto-user", ""); err != nil {
 			return err
 		}
 	}
-	_, err := w.change(t.m, "", newPassword(0)+"\n"+passphrase+"\n"+passphrase, "custodians", "setup", withPhrase)
-	if err := errors.Join(err, w.registerCard(t.m), w.deliverCodes(t.m)); err != nil {
+	_, err := w.Change(t.M, "", newPassword(0)+"\n"+world.Passphrase+"\n"+world.Passphrase, "custodians", "setup", world.WithPhrase)
+	if err := errors.Join(err, registerCard(w, t.M), deliverCodes(w, t.M)); err != nil {
 		return fmt.Errorf("the custodians are not ready: %v", err)
 	}
 	return nil
 }
 
-func (w *world) registerCard(m *machine) error {
-	if err := w.insertCard(m, withCard); err != nil {
+func registerCard(w *world.World, m *world.Machine) error {
+	if err := insertCard(w, m, world.WithCard); err != nil {
 		return err
 	}
-	_, err := w.change(m, "", newPassword(0)+"\n"+cardPIN, "custodians", "cards", "add", withCard, "--reader", "--card", withCard)
+	_, err := w.Change(m, "", newPassword(0)+"\n"+world.CardPIN, "custodians", "cards", "add", world.WithCard, "--reader", "--card", world.WithCard)
 	return err
 }
 
 // shareSlot gives tokens a new code that the custodians share.
-func (w *world) shareSlot(t target) error {
-	on := w.seated(t.slot)
-	args := []string{"slots", "custodians", t.slot, "--holders", strings.Join(custodians, ",")}
-	if t.how == "here" {
-		on = []*machine{t.m}
-		args = append(args, "--node", t.node)
+func shareSlot(w *world.World, t world.Target) error {
+	on := w.Seated(t.Slot)
+	args := []string{"slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ",")}
+	if t.How == "here" {
+		on = []*world.Machine{t.M}
+		args = append(args, "--node", t.Node)
 	}
 
-	if _, err := w.change(t.m, "", "", args...); err != nil {
-		if refused(err) && strings.Contains(err.Error(), "for other slots") { // it was isolated before it had custodians
-			w.alarmed = true
-			w.lockedOut = true
+	if _, err := w.Change(t.M, "", "", args...); err != nil {
+		if world.Refused(err) && strings.Contains(err.Error(), "for other slots") { // it was isolated before it had custodians
+			w.Alarmed = true
+			w.LockedOut = true
 		}
 		return err
 	}
 
 	for _, m := range on {
-		if s := m.seats[t.slot]; s.mode == "shared" {
-			w.snapshot = nil // its token has a code that the custodians give up
-		} else if s.mode != "generated" {
-			if err := w.eventually(func() error { _, err := w.change(m, "", s.code, "slots", "prepare", t.slot); return err }); err != nil {
-				return w.broken(remedyFails, "%v", err)
+		if s := m.Seats[t.Slot]; s.Mode == "shared" {
+			w.Snapshot = nil // its token has a code that the custodians give up
+		} else if s.Mode != "generated" {
+			if err := w.Eventually(func() error { _, err := w.Change(m, "", s.Code, "slots", "prepare", t.Slot); return err }); err != nil {
+				return w.Broken(remedyFails, "%v", err)
 			}
 		}
 	}
 
-	return w.contribute(t.slot, "shared", on...)
+	return contribute(w, t.Slot, "shared", on...)
 }
 
 // replaceShares splits the current code again, as it is done for other custodians.
-func (w *world) replaceShares(t target) error {
-	if _, err := w.change(t.m, "", "", "slots", "custodians", t.slot, "--holders", strings.Join(custodians, ","), "--replace"); err != nil {
+func replaceShares(w *world.World, t world.Target) error {
+	if _, err := w.Change(t.M, "", "", "slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ","), "--replace"); err != nil {
 		return err
 	}
-	return w.contribute(t.slot, "shared", t.m)
+	return contribute(w, t.Slot, "shared", t.M)
 }
 
-func (w *world) unshareSlot(t target) error {
-	if _, err := w.change(t.m, "", slotCode, "slots", "mode", t.slot, "manual"); err != nil {
+func unshareSlot(w *world.World, t world.Target) error {
+	if _, err := w.Change(t.M, "", world.SlotCode, "slots", "mode", t.Slot, "manual"); err != nil {
 		return err
 	}
-	w.snapshot = nil
-	return w.contribute(t.slot, "manual", t.m)
+	w.Snapshot = nil
+	return contribute(w, t.Slot, "manual", t.M)
 }
 
 // contribute lets the custodians take part in all that waits for them, until tokens are active in a mode. That opens all shared slots.
-func (w *world) contribute(slot, mode string, on ...*machine) error {
-	if w.lockedOut {
-		if err := w.reinstate(on[0]); err != nil {
+func contribute(w *world.World, slot, mode string, on ...*world.Machine) error {
+	if w.LockedOut {
+		if err := reinstate(w, on[0]); err != nil {
 			return err
 		}
 	}
 
-	for _, m := range w.running() {
-		for label, s := range m.seats {
-			s.closed = s.closed && !m.shared(label)
+	for _, m := range w.Running() {
+		for label, s := range m.Seats {
+			s.Closed = s.Closed && !m.Shared(label)
 		}
 	}
 
-	return w.eventually(func() error {
+	return w.Eventually(func() error {
 		var needs []struct{ Request string }
-		if err := on[0].get("/custodians/needs", &needs); err != nil {
+		if err := on[0].Get("/custodians/needs", &needs); err != nil {
 			return err
 		}
 
@@ -138,16 +133,16 @@ func (w *world) contribute(slot, mode string, on ...*machine) error {
 		}
 
 		if len(needs) > 0 {
-			_, err := w.typed(on[0], cardPIN, append(args, "--as", withCard, "--reader", "--card", withCard)...)
-			_, other := w.typed(on[0], passphrase, append(args, "--as", withPhrase)...)
-			return w.broken(tokenLost, "slot %s waits for its custodians: %v", slot, errors.Join(err, other))
+			_, err := w.Typed(on[0], world.CardPIN, append(args, "--as", world.WithCard, "--reader", "--card", world.WithCard)...)
+			_, other := w.Typed(on[0], world.Passphrase, append(args, "--as", world.WithPhrase)...)
+			return w.Broken(world.TokenLost, "slot %s waits for its custodians: %v", slot, errors.Join(err, other))
 		}
 
 		for _, m := range on {
-			if here, err := m.here(slot); err != nil {
+			if here, err := m.Here(slot); err != nil {
 				return err
 			} else if here.State != "active" || here.Mode != mode {
-				return w.broken(tokenLost, "nothing waits for custodians, and %s has %+v", m.name, here)
+				return w.Broken(world.TokenLost, "nothing waits for custodians, and %s has %+v", m.Name, here)
 			}
 		}
 		return nil
@@ -155,74 +150,74 @@ func (w *world) contribute(slot, mode string, on ...*machine) error {
 }
 
 // changeCustodian takes from a custodian what they need. A slot that they share must then be named, except for a lost card.
-func (w *world) changeCustodian(t target) error {
-	p := w.people[withPhrase]
-	args := []string{"people", "disable", withPhrase}
-	switch t.how {
+func changeCustodian(w *world.World, t world.Target) error {
+	p := w.People[world.WithPhrase]
+	args := []string{"people", "disable", world.WithPhrase}
+	switch t.How {
 	case "disable":
-		p.disabled = true
+		p.Disabled = true
 	case "role":
-		p.role = "auditor"
-		args = []string{"people", "roles", withPhrase, "--role", "auditor"}
+		p.Role = "auditor"
+		args = []string{"people", "roles", world.WithPhrase, "--role", "auditor"}
 	case "card":
-		check, err := t.m.custodianCard()
+		check, err := custodianCard(t.M)
 		if err != nil {
 			return err
 		}
 		args = []string{"custodians", "cards", "remove", check, "--yes"}
 	}
 
-	if _, err := w.change(t.m, "", "", args...); err != nil {
+	if _, err := w.Change(t.M, "", "", args...); err != nil {
 		return err
 	}
 
-	w.people[withPhrase] = p
-	for _, slot := range slotNames {
-		if t.how != "card" && !w.lockedOut && w.named == "" && slices.ContainsFunc(w.members, func(m *machine) bool { return m.shared(slot) }) {
-			if err := w.broken(custodianLost, "slot %s", slot); err != nil {
+	w.People[world.WithPhrase] = p
+	for _, slot := range world.SlotNames {
+		if t.How != "card" && !w.LockedOut && w.Named == "" && slices.ContainsFunc(w.Members, func(m *world.Machine) bool { return m.Shared(slot) }) {
+			if err := w.Broken(world.CustodianLost, "slot %s", slot); err != nil {
 				return err
 			}
 		}
 	}
 
-	w.lockedOut = true
+	w.LockedOut = true
 	return nil
 }
 
 // custodianCard returns the check value of the registered card.
-func (m *machine) custodianCard() (string, error) {
+func custodianCard(m *world.Machine) (string, error) {
 	var cards []struct{ Check, Custodian string }
-	if err := m.get("/cards", &cards); err != nil {
+	if err := m.Get("/cards", &cards); err != nil {
 		return "", err
 	}
 	for _, c := range cards {
-		if c.Custodian == withCard {
+		if c.Custodian == world.WithCard {
 			return c.Check, nil
 		}
 	}
-	return "", refusal("the custodian has no card")
+	return "", world.Refusal("the custodian has no card")
 }
 
 // reinstate gives the custodians their accounts, their card, and roles that also count for isolated slots.
-func (w *world) reinstate(m *machine) error {
-	for _, name := range custodians {
-		if w.people[name].disabled {
-			if err := w.enable(m, name); err != nil {
+func reinstate(w *world.World, m *world.Machine) error {
+	for _, name := range world.Custodians {
+		if w.People[name].Disabled {
+			if err := enable(w, m, name); err != nil {
 				return err
 			}
 		}
-		if _, err := w.change(m, "", "", "people", "roles", name, "--role", "crypto-user="+strings.Join(slices.Sorted(maps.Keys(w.slots)), ",")); err != nil {
+		if _, err := w.Change(m, "", "", "people", "roles", name, "--role", "crypto-user="+strings.Join(slices.Sorted(maps.Keys(w.Slots)), ",")); err != nil {
 			return err
 		}
-		w.people[name] = person{role: "crypto-user", password: newPassword(0)}
+		w.People[name] = world.Person{Role: "crypto-user", Password: newPassword(0)}
 	}
 
-	_, err := m.custodianCard()
-	if refused(err) {
-		err = w.registerCard(m)
+	_, err := custodianCard(m)
+	if world.Refused(err) {
+		err = registerCard(w, m)
 	}
 
-	w.lockedOut = err != nil
-	w.lists = nil
+	w.LockedOut = err != nil
+	w.Lists = nil
 	return err
 }

@@ -7,27 +7,30 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-func (w *world) drill(t target) error {
+func drill(w *world.World, t world.Target) error {
 	var b backups
-	if err := t.m.get("/backups", &b); err != nil {
+	if err := t.M.Get("/backups", &b); err != nil {
 		return err
 	}
 
 	var args []string
-	if t.how != "all" {
-		args = []string{"--slot", t.how}
+	if t.How != "all" {
+		args = []string{"--slot", t.How}
 	}
 
-	_, failed := w.runDrill(t.m, args...)
-	if k := w.find(func(k *key) bool { return k.usable() && !k.stays() }); refused(failed) && t.how == "all" && b.Coverage.Survives && k != nil {
-		return w.broken(drillWrong, "%v", failed)
+	_, failed := runDrill(w, t.M, args...)
+	if k := w.Find(func(k *world.Key) bool { return k.Usable() && !k.Stays() }); world.Refused(failed) && t.How == "all" && b.Coverage.Survives && k != nil {
+		return w.Broken(world.DrillWrong, "%v", failed)
 	}
 	if failed != nil {
 		return failed
 	}
-	return w.checkLastDrill(t.m)
+	return checkLastDrill(w, t.M)
 }
 
 type drilledKey struct {
@@ -36,24 +39,24 @@ type drilledKey struct {
 }
 
 // runDrill runs a drill, and records it. It returns the results that the tokens of slots gave, by fingerprint.
-func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) {
-	out, failed := w.typed(m, w.code, append([]string{"backup", "drill", "-o", "json"}, args...)...)
+func runDrill(w *world.World, m *world.Machine, args ...string) (map[string]string, error) {
+	out, failed := w.Typed(m, w.Code, append([]string{"backup", "drill", "-o", "json"}, args...)...)
 	var result struct {
 		Verdict string
 		Keys    []drilledKey
 		Tokens  []struct{ Slot, Serial, Unproved string }
 	}
 	if json.Unmarshal([]byte(out), &result) == nil {
-		w.drilled = true
-		w.drillMissed = false
+		w.Drilled = true
+		w.DrillMissed = false
 	}
 
 	// A drill in which the admin token has stood in has done its job, and says with its exit status that this proves no restore.
 	if slices.ContainsFunc(result.Keys, func(k drilledKey) bool { return k.OpenedOnly }) {
 		if failed == nil {
-			return nil, w.broken(drillOverrated, "the command succeeds, although a key was opened only")
+			return nil, w.Broken(world.DrillOverrated, "the command succeeds, although a key was opened only")
 		}
-		if refused(failed) && result.Verdict != "failed" {
+		if world.Refused(failed) && result.Verdict != "failed" {
 			failed = nil
 		}
 	}
@@ -61,13 +64,13 @@ func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) 
 	inSlot := map[string]bool{}
 	results := map[string]string{}
 	for _, t := range result.Tokens {
-		if inSlot[t.Slot] = t.Unproved == ""; inSlot[t.Slot] && (!m.open(t.Slot) || m.seats[t.Slot].serial != t.Serial) {
-			return nil, w.broken(drillOverrated, "it names the token %s, which %s has not open in slot %s", t.Serial, m.name, t.Slot)
+		if inSlot[t.Slot] = t.Unproved == ""; inSlot[t.Slot] && (!m.Open(t.Slot) || m.Seats[t.Slot].Serial != t.Serial) {
+			return nil, w.Broken(world.DrillOverrated, "it names the token %s, which %s has not open in slot %s", t.Serial, m.Name, t.Slot)
 		}
 	}
 
 	for _, r := range result.Keys {
-		w.recordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot] || result.Tokens == nil) // earlier releases name no token
+		w.RecordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot] || result.Tokens == nil) // earlier releases name no token
 		if inSlot[r.Slot] {
 			results[r.Fingerprint] = r.Result
 		}
@@ -76,38 +79,38 @@ func (w *world) runDrill(m *machine, args ...string) (map[string]string, error) 
 }
 
 // failDrill runs a drill while a token takes no keys, and another after its repair. In between, new backups must not count.
-func (w *world) failDrill(t target) error {
-	path := filepath.Join(w.dir, "drill.tar")
+func failDrill(w *world.World, t world.Target) error {
+	path := filepath.Join(w.Dir, "drill.tar")
 	defer os.Remove(path)
-	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
+	if _, err := w.Change(t.M, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 
 	drill := func() (string, error) {
-		results, err := w.runDrill(t.m, path, "--slot", t.slot)
-		return results[t.k.fingerprint], err
+		results, err := runDrill(w, t.M, path, "--slot", t.Slot)
+		return results[t.K.Fingerprint], err
 	}
 
 	if result, err := drill(); err != nil {
 		return err
 	} else if result != "proved" {
-		return refusal("the drill does not test the key in its slot")
+		return world.Refusal("the drill does not test the key in its slot")
 	}
 
-	if _, err := w.asProgram(t.m, t.slot, call{Do: block}); err != nil {
+	if _, err := asProgram(w, t.M, t.Slot, p11child.Call{Do: p11child.Block}); err != nil {
 		return err
 	}
 
 	result, failed := drill()
-	if _, err := w.asProgram(t.m, t.slot, call{Do: unblock}); err != nil {
+	if _, err := asProgram(w, t.M, t.Slot, p11child.Call{Do: p11child.Unblock}); err != nil {
 		return err
 	}
 	if result != "failed" {
-		return w.broken(drillOverrated, "%s is %q although its token takes no keys: %v", t.k, result, failed)
+		return w.Broken(world.DrillOverrated, "%s is %q although its token takes no keys: %v", t.K, result, failed)
 	}
 
-	backedUp := w.backUp(w.running()...)
-	if err := w.eventually(func() error { return w.checkFailed(t.k) }); err != nil {
+	backedUp := backUp(w, w.Running()...)
+	if err := w.Eventually(func() error { return checkFailed(w, t.K) }); err != nil {
 		return err
 	}
 	if _, err := drill(); err != nil {
@@ -117,44 +120,31 @@ func (w *world) failDrill(t target) error {
 }
 
 // checkFailed: no node names a backup for a key that has failed in a drill, and each has an alert.
-func (w *world) checkFailed(k *key) error {
-	for _, m := range w.running() {
-		var s status
-		var saved []savedKey
-		if err := m.getAll(query{"/status", &s}, query{"/backups/coverage", &saved}); err != nil {
+func checkFailed(w *world.World, k *world.Key) error {
+	for _, m := range w.Running() {
+		var s world.Status
+		var saved []world.SavedKey
+		if err := m.GetAll(world.Query{Path: "/status", Into: &s}, world.Query{Path: "/backups/coverage", Into: &saved}); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(saved, func(b savedKey) bool { return b.Fingerprint == k.fingerprint && b.Backup.File != "" }) ||
-			!slices.ContainsFunc(s.Problems, func(p problem) bool { return p.Kind == "drill_failed" }) {
-			return w.broken(drillIgnored, "%s names a backup of %s, or has no alert", m.name, k)
+		if slices.ContainsFunc(saved, func(b world.SavedKey) bool { return b.Fingerprint == k.Fingerprint && b.Backup.File != "" }) ||
+			!slices.ContainsFunc(s.Problems, func(p world.Problem) bool { return p.Kind == "drill_failed" }) {
+			return w.Broken(world.DrillIgnored, "%s names a backup of %s, or has no alert", m.Name, k)
 		}
 	}
 	return nil
 }
 
-// recordDrilled records the result of a key in a drill. An "unknown" key has proved itself too: the backup was created before its
-// node had listed it.
-func (w *world) recordDrilled(fingerprint, result string, inSlot bool) {
-	w.note("    %.16s: %s", fingerprint, result)
-	verified := result == "proved" || result == "unknown"
-	w.drillMissed = w.drillMissed || !verified
-	if k := w.find(func(k *key) bool { return k.fingerprint == fingerprint }); k != nil {
-		k.tested = k.tested || (verified && inSlot)
-		k.opened = k.opened || verified
-		k.missed = k.missed || (result == "missing" && !k.stays() && k.expected()) // a destroyed key needs no backup
-	}
-}
-
 // checkLastDrill: the console says "Passed" only if drills with the current code have verified the keys that had a backup before.
-func (w *world) checkLastDrill(m *machine) error {
-	k := w.find(func(k *key) bool { return k.usable() && !k.tested && w.last.backup(k).Status == "backed-up" })
-	if !w.drilled || k == nil {
+func checkLastDrill(w *world.World, m *world.Machine) error {
+	k := w.Find(func(k *world.Key) bool { return k.Usable() && !k.Tested && w.Last.Backup(k).Status == "backed-up" })
+	if !w.Drilled || k == nil {
 		return nil
 	}
-	return w.eventually(func() error {
-		p, err := w.visit(m, "anna", "/backups", nil)
-		if err == nil && strings.Contains(p.text, "Last drill Passed") {
-			return w.broken(drillOverrated, "the page Backups says \"Passed\", although no drill with the current code has verified %s", k)
+	return w.Eventually(func() error {
+		p, err := w.Visit(m, "anna", "/backups", nil)
+		if err == nil && strings.Contains(p.Text, "Last drill Passed") {
+			return w.Broken(world.DrillOverrated, "the page Backups says \"Passed\", although no drill with the current code has verified %s", k)
 		}
 		return err
 	})

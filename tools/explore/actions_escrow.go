@@ -3,119 +3,92 @@ package explore
 import (
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-var notRecovered = kind{"a key in escrow cannot be recovered, although the node has its master key", true}
+var notRecovered = world.Kind{Name: "a key in escrow cannot be recovered, although the node has its master key", Tolerable: true}
 
 var escrowActions = []action{
-	{name: "create-master", weight: 1, takes: aSeat | aNumber, ops: "CreateMasterKey SetEscrowSlot", run: (*world).createMaster,
-		when: func(w *world, t target) bool {
-			return w.program.domains && roomForKey(w, t) && !w.slots[t.slot].limited
+	{name: "create-master", weight: 1, takes: aSeat | aNumber, ops: "CreateMasterKey SetEscrowSlot", run: createMaster,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.Domains && roomForKey(w, t) && !w.Slots[t.Slot].Limited
 		}},
 	{name: "remove-master", weight: 2, takes: seatOfKey, ops: "RemoveMasterKey",
-		when: func(w *world, t target) bool { return w.last.escrow.isMaster(t.k) },
-		run:  func(w *world, t target) error { return w.onEscrow(t, "remove-master-key") }},
-	{name: "escrow-key", weight: 10, takes: seatOfKey, ops: "EscrowKey", run: (*world).escrowKey,
-		when: func(w *world, t target) bool {
-			return len(w.last.escrow.Masters) > 0 && isCurrent(w, t) && !t.k.stays() && !t.k.escrowed && !w.inDomain(t.slot)
+		when: func(w *world.World, t world.Target) bool { return w.Last.Escrow.IsMaster(t.K) },
+		run:  func(w *world.World, t world.Target) error { return onEscrow(w, t, "remove-master-key") }},
+	{name: "escrow-key", weight: 10, takes: seatOfKey, ops: "EscrowKey", run: escrowKey,
+		when: func(w *world.World, t world.Target) bool {
+			return len(w.Last.Escrow.Masters) > 0 && isCurrent(w, t) && !t.K.Stays() && !t.K.Escrowed && !w.InDomain(t.Slot)
 		}},
-	{name: "remove-escrow", weight: 2, takes: seatOfKey, ops: "RemoveEscrowedKey", when: func(_ *world, t target) bool { return t.k.escrowed },
-		run: func(w *world, t target) error {
-			err := w.onEscrow(t, "remove")
-			t.k.escrowed = t.k.escrowed && err != nil
+	{name: "remove-escrow", weight: 2, takes: seatOfKey, ops: "RemoveEscrowedKey", when: func(_ *world.World, t world.Target) bool { return t.K.Escrowed },
+		run: func(w *world.World, t world.Target) error {
+			err := onEscrow(w, t, "remove")
+			t.K.Escrowed = t.K.Escrowed && err != nil
 			return err
 		}},
-	{name: "recover-key", weight: 12, takes: seatOfKey, ops: "RecoverEscrowedKey", run: (*world).recoverKey,
-		when: func(w *world, t target) bool {
-			m := w.masterOf(w.last, t.k)
-			return m != nil && w.current(t.m, m) && len(w.holders(t.k)) == 0 && t.m.open(t.slot) && w.twin(t.k) == nil && !w.slots[t.slot].limited
+	{name: "recover-key", weight: 12, takes: seatOfKey, ops: "RecoverEscrowedKey", run: recoverKey,
+		when: func(w *world.World, t world.Target) bool {
+			m := w.MasterOf(w.Last, t.K)
+			return m != nil && w.Current(t.M, m) && len(w.Holders(t.K)) == 0 && t.M.Open(t.Slot) && w.Twin(t.K) == nil && !w.Slots[t.Slot].Limited
 		}},
 }
 
-type escrowList struct {
-	Masters []struct{ Fingerprint string } `json:"master_keys"`
-	Keys    []struct {
-		Fingerprint string
-		Master      string `json:"master_key"`
-	}
-}
-
-func (e escrowList) isMaster(k *key) bool {
-	return slices.Contains(e.Masters, struct{ Fingerprint string }{k.fingerprint})
-}
-
-// masterOf returns the master key of a key in escrow, or nil.
-func (w *world) masterOf(v *view, k *key) *key {
-	for _, e := range v.escrow.Keys {
-		if e.Fingerprint == k.fingerprint {
-			return w.find(func(m *key) bool { return m.kind == master && m.label == e.Master })
-		}
-	}
-	return nil
-}
-
-// checkEscrow: a key stays in escrow until a person removes it from there.
-func (w *world) checkEscrow(v *view) error {
-	if k := w.find(func(k *key) bool { return k.escrowed && w.masterOf(v, k) == nil }); k != nil {
-		return w.broken(settingsDiffer, "%s is no longer in escrow", k)
-	}
-	return nil
-}
-
-func (w *world) onEscrow(t target, args ...string) error {
-	_, err := w.change(t.m, "", "", slices.Concat([]string{"escrow"}, args, []string{t.k.fingerprint})...)
+func onEscrow(w *world.World, t world.Target, args ...string) error {
+	_, err := w.Change(t.M, "", "", slices.Concat([]string{"escrow"}, args, []string{t.K.Fingerprint})...)
 	return err
 }
 
-func (w *world) createMaster(t target) error {
-	k := newKey(t, master)
-	if _, err := w.change(t.m, "", "", "slots", "purposes", t.slot, "--allow", "escrow,"+strings.Join(allUses, ",")); err != nil {
+func createMaster(w *world.World, t world.Target) error {
+	k := newKey(t, p11child.Master)
+	if _, err := w.Change(t.M, "", "", "slots", "purposes", t.Slot, "--allow", "escrow,"+strings.Join(world.AllUses, ",")); err != nil {
 		return err
 	}
 
 	// the users of a master key are on the lists of the keys in escrow
-	w.lists = nil
-	w.snapshot = nil
-	if _, err := w.change(t.m, "", "", "escrow", "create-master-key", t.slot, k.label, "--activate"); err != nil {
+	w.Lists = nil
+	w.Snapshot = nil
+	if _, err := w.Change(t.M, "", "", "escrow", "create-master-key", t.Slot, k.Label, "--activate"); err != nil {
 		return err
 	}
 
-	keys, err := w.read(t.m, t.slot)
+	keys, err := w.Read(t.M, t.Slot)
 	if err != nil {
 		return err
 	}
 
 	for _, h := range keys {
-		if h.label == k.label {
-			k.id = h.id
-			w.add(k, h.public)
+		if h.Label == k.Label {
+			k.ID = h.ID
+			add(w, k, h.Public)
 		}
 	}
 
-	_, err = w.change(t.m, "", "", "escrow", "slot", t.slot)
+	_, err = w.Change(t.M, "", "", "escrow", "slot", t.Slot)
 	return err
 }
 
-func (w *world) escrowKey(t target) error {
-	err := w.onEscrow(t, "add", t.slot)
-	t.k.escrowed = t.k.escrowed || err == nil
-	w.lists = nil
+func escrowKey(w *world.World, t world.Target) error {
+	err := onEscrow(w, t, "add", t.Slot)
+	t.K.Escrowed = t.K.Escrowed || err == nil
+	w.Lists = nil
 	return err
 }
 
-func (w *world) recoverKey(t target) error {
-	if t.how = "escrow.recover"; !w.policies[policy{Act: t.how}] {
-		if err := w.setPolicy(t); err != nil {
+func recoverKey(w *world.World, t world.Target) error {
+	if t.How = "escrow.recover"; !w.Policies[world.Policy{Act: t.How}] {
+		if err := setPolicy(w, t); err != nil {
 			return err
 		}
 	}
-	if err := w.reviewOperation(t.m, "/escrow/keys/recover", map[string]any{"slot": t.slot, "key": t.k.fingerprint}); err != nil {
+	if err := w.ReviewOperation(t.M, "/escrow/keys/recover", map[string]any{"slot": t.Slot, "key": t.K.Fingerprint}); err != nil {
 		return err
 	}
 
-	came, err := w.restoreWith(t, "", "keys", "restore", t.slot, t.k.fingerprint, "--escrow")
-	if (err == nil || refused(err)) && !slices.Contains(came, t.k) {
-		return w.broken(notRecovered, "%s on %s: %v", t.k, t.node, err)
+	came, err := restoreWith(w, t, "", "keys", "restore", t.Slot, t.K.Fingerprint, "--escrow")
+	if (err == nil || world.Refused(err)) && !slices.Contains(came, t.K) {
+		return w.Broken(notRecovered, "%s on %s: %v", t.K, t.Node, err)
 	}
 	return err
 }

@@ -8,53 +8,56 @@ import (
 	"encoding/pem"
 	"errors"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 var (
-	originalStays = kind{"the original file of a key does not bring it to the other nodes", false}
-	linkFails     = kind{"a link certificate does not join the two keys of a CA", false}
+	originalStays = world.Kind{Name: "the original file of a key does not bring it to the other nodes"}
+	linkFails     = world.Kind{Name: "a link certificate does not join the two keys of a CA"}
 )
 
 // existingCAActions bring the token and the keys of an existing CA to other nodes.
 var existingCAActions = []action{
-	{name: "extend-stored-slot", weight: 8, takes: aSeat, ops: "CreateSlot", when: extendsStoredSlot, run: (*world).extendStoredSlot},
-	{name: "import-original", weight: 2, takes: aSeat | aNumber, ops: "ImportKey DestroyKey", when: copiesAtOnce, run: (*world).importOriginal},
-	{name: "roll-over", weight: 3, takes: seatOfKey | aNumber, ops: "CreateKey CreateCertificate SignCSR", run: (*world).rollOver,
-		when: func(w *world, t target) bool {
-			return w.program.rollsOver && isCurrent(w, t) && roomForKey(w, t) && t.m.seats[t.slot].seen[t.k.fingerprint].ca
+	{name: "extend-stored-slot", weight: 8, takes: aSeat, ops: "CreateSlot", when: extendsStoredSlot, run: extendStoredSlot},
+	{name: "import-original", weight: 2, takes: aSeat | aNumber, ops: "ImportKey DestroyKey", when: copiesAtOnce, run: importOriginal},
+	{name: "roll-over", weight: 3, takes: seatOfKey | aNumber, ops: "CreateKey CreateCertificate SignCSR", run: rollOver,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.RollsOver && isCurrent(w, t) && roomForKey(w, t) && t.M.Seats[t.Slot].Seen[t.K.Fingerprint].CA
 		}},
 }
 
-func extendsStoredSlot(w *world, t target) bool {
-	stores := func(m *machine) bool { return m.seats[t.slot] != nil && m.seats[t.slot].mode == "kept" }
-	return w.program.rollsOver && t.m.seats[t.slot] == nil && slices.ContainsFunc(w.members, stores)
+func extendsStoredSlot(w *world.World, t world.Target) bool {
+	stores := func(m *world.Machine) bool { return m.Seats[t.Slot] != nil && m.Seats[t.Slot].Mode == "kept" }
+	return w.Program.RollsOver && t.M.Seats[t.Slot] == nil && slices.ContainsFunc(w.Members, stores)
 }
 
-func (w *world) extendStoredSlot(t target) error {
-	if t.m.removed[t.slot] != nil {
-		if err := w.deleteToken(t.m, t.slot); err != nil {
+func extendStoredSlot(w *world.World, t world.Target) error {
+	if t.M.Removed[t.Slot] != nil {
+		if err := deleteToken(w, t.M, t.Slot); err != nil {
 			return err
 		}
 	}
-	if _, err := w.change(t.m, "slot.create", slotCode, "slots", "create", t.slot, "--mode", "stored", "--open-alone"); err != nil {
+	if _, err := w.Change(t.M, "slot.create", world.SlotCode, "slots", "create", t.Slot, "--mode", "stored", "--open-alone"); err != nil {
 		return err
 	}
 
-	t.m.seats[t.slot] = &seat{code: slotCode, mode: "kept"}
-	return w.admit(t.m, t.slot)
+	t.M.Seats[t.Slot] = &world.Seat{Code: world.SlotCode, Mode: "kept"}
+	return admit(w, t.M, t.Slot)
 }
 
 // copiesAtOnce reports whether nothing keeps a new key of a slot from reaching all nodes.
-func copiesAtOnce(w *world, t target) bool {
-	closed := func(m *machine) bool { return !m.running() || !m.open(t.slot) || m.failed(t.slot) }
-	settings := w.slots[t.slot]
-	unrestricted := settings.sync == "automatic" && !settings.limited && !settings.seals && !w.hasPolicies() && !w.inDomain(t.slot)
-	return w.program.rollsOver && unrestricted && roomForKey(w, t) && len(w.members) > 1 && !slices.ContainsFunc(w.members, closed)
+func copiesAtOnce(w *world.World, t world.Target) bool {
+	closed := func(m *world.Machine) bool { return !m.Running() || !m.Open(t.Slot) || m.Failed(t.Slot) }
+	settings := w.Slots[t.Slot]
+	unrestricted := settings.Sync == "automatic" && !settings.Limited && !settings.Seals && !w.HasPolicies() && !w.InDomain(t.Slot)
+	return w.Program.RollsOver && unrestricted && roomForKey(w, t) && len(w.Members) > 1 && !slices.ContainsFunc(w.Members, closed)
 }
 
 // importOriginal lets another program store a key that cannot be copied, and imports its file on the same node. It destroys the key
 // afterwards, because the record knows no key that only some of its tokens hand out.
-func (w *world) importOriginal(t target) error {
+func importOriginal(w *world.World, t world.Target) error {
 	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
@@ -64,74 +67,74 @@ func (w *world) importOriginal(t target) error {
 	if err != nil {
 		return err
 	}
-	file, err := w.writePEM("original", pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	file, err := writePEM(w, "original", pem.Block{Type: "PRIVATE KEY", Bytes: private})
 	if err != nil {
 		return err
 	}
 
-	t.k = newKey(t, fixed)
-	c := creation(t.k)
+	t.K = newKey(t, p11child.Fixed)
+	c := creation(t.K)
 	c.Private = private
-	a, err := w.asProgram(t.m, t.slot, c)
+	a, err := asProgram(w, t.M, t.Slot, c)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(w.addCreated(t.k, a), w.settle()); err != nil {
+	if err := errors.Join(addCreated(w, t.K, a), w.Settle()); err != nil {
 		return err
 	}
 
-	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--confirm"); err != nil {
+	if _, err := w.Change(t.M, "key.import", "", "keys", "import", t.Slot, file, "--confirm"); err != nil {
 		return err
 	}
-	if err := w.eventually(func() error { return w.checkOnAllTokens(t.k) }); err != nil {
+	if err := w.Eventually(func() error { return checkOnAllTokens(w, t.K) }); err != nil {
 		return err
 	}
-	return w.destroyKey(t)
+	return destroyKey(w, t)
 }
 
 // checkOnAllTokens: the key signs on each member, with its names.
-func (w *world) checkOnAllTokens(k *key) error {
-	for _, m := range w.members {
-		tokens, err := m.readTokens()
+func checkOnAllTokens(w *world.World, k *world.Key) error {
+	for _, m := range w.Members {
+		tokens, err := m.ReadTokens()
 		if err != nil {
 			return err
 		}
-		if h, signs := tokens[k.slot][k.fingerprint]; !signs || h.entry != k.entry {
-			return w.broken(originalStays, "%s does not sign on %s with its names", k, m.name)
+		if h, signs := tokens[k.Slot][k.Fingerprint]; !signs || h.Entry != k.Entry {
+			return w.Broken(originalStays, "%s does not sign on %s with its names", k, m.Name)
 		}
 	}
 	return nil
 }
 
 // rollOver gives a CA a new key with a certificate like that of the old one, which then signs the link to it.
-func (w *world) rollOver(t target) error {
-	old := t.k
-	t.k = newKey(t, plain)
-	if err := w.createKeyAs(t, t.k); err != nil {
+func rollOver(w *world.World, t world.Target) error {
+	old := t.K
+	t.K = newKey(t, p11child.Plain)
+	if err := createKeyAs(w, t, t.K); err != nil {
 		return err
 	}
 
 	var made struct {
 		Chain []struct{ SHA256, PEM string }
 	}
-	err := w.changeInto(&made, t.m, "certificate.issue", "", "keys", "certify", t.slot, t.k.fingerprint, "--like", old.fingerprint, "--self-signed")
+	err := w.ChangeInto(&made, t.M, "certificate.issue", "", "keys", "certify", t.Slot, t.K.Fingerprint, "--like", old.Fingerprint, "--self-signed")
 	if err != nil {
 		return err
 	}
-	t.k.certs = made.Chain[0].SHA256
+	t.K.Certs = made.Chain[0].SHA256
 
 	var link struct{ Chain string }
-	if err := w.changeInto(&link, t.m, "certificate.issue", "", "keys", "sign-request", t.slot, old.fingerprint, "--link", t.k.fingerprint); err != nil {
+	if err := w.ChangeInto(&link, t.M, "certificate.issue", "", "keys", "sign-request", t.Slot, old.Fingerprint, "--link", t.K.Fingerprint); err != nil {
 		return err
 	}
-	if err := checkLink(link.Chain, old, t.k); err != nil {
-		return w.broken(linkFails, "from %s to %s: %v", old, t.k, err)
+	if err := checkLink(link.Chain, old, t.K); err != nil {
+		return w.Broken(linkFails, "from %s to %s: %v", old, t.K, err)
 	}
 	return nil
 }
 
 // checkLink checks that the first certificate of a chain is for the key next, and signed by the key old.
-func checkLink(chain string, old, next *key) error {
+func checkLink(chain string, old, next *world.Key) error {
 	block, _ := pem.Decode([]byte(chain))
 	if block == nil {
 		return errors.New("the answer has no certificate")
@@ -141,11 +144,11 @@ func checkLink(chain string, old, next *key) error {
 	if err != nil {
 		return err
 	}
-	if digest(link.RawSubjectPublicKeyInfo) != next.fingerprint || !link.IsCA {
+	if world.Digest(link.RawSubjectPublicKeyInfo) != next.Fingerprint || !link.IsCA {
 		return errors.New("it is no CA certificate for the new key")
 	}
 
-	public, err := x509.ParsePKIXPublicKey(old.public)
+	public, err := x509.ParsePKIXPublicKey(old.Public)
 	if err != nil {
 		return err
 	}

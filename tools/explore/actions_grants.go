@@ -3,20 +3,10 @@ package explore
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
-
-// The names of signing clients are used again after a revocation. Each slot also has an application with all rights.
-const server = "server" // uses the module, and can replace its key
-
-var (
-	guests      = []string{"build", "deploy", server, local}
-	clientNames = append(slices.Clone(guests), appOf(slotNames[0]), appOf(slotNames[1]))
-)
-
-func appOf(slot string) string { return slot + "-app" }
 
 var (
 	purposes = []string{"other", "other", "ca", "ca,other"}
@@ -27,261 +17,206 @@ var (
 func grantActions() []action {
 	return []action{
 		{name: "grant-slot", weight: 6, takes: aSeat | aClient, hows: purposes, ops: "AddSigningClient ChangeSigningClient", when: grantable,
-			run: func(w *world, t target) error { return w.grant(t.m, t.client, w.termsOf(t)) }},
+			run: func(w *world.World, t world.Target) error { return grant(w, t.M, t.Client, termsOf(w, t)) }},
 		{name: "grant-key", weight: 3, takes: seatOfKey | aClient, hows: keyNames, when: grantable,
-			run: func(w *world, t target) error { return w.grant(t.m, t.client, w.termsOf(t)) }},
-		{name: "request-slot", weight: 1, takes: aSeat | aClient, hows: purposes, when: requestable, run: (*world).requestGrant},
-		{name: "request-key", weight: 4, takes: seatOfKey | aClient, hows: keyNames, when: requestable, run: (*world).requestGrant},
-		{name: "approve-grant", weight: 12, takes: aNode | aClient, when: grantWaits, run: (*world).approveGrant},
-		{name: "withdraw-grant", weight: 2, takes: aNode | aClient, when: grantWaits, run: (*world).withdrawGrant},
+			run: func(w *world.World, t world.Target) error { return grant(w, t.M, t.Client, termsOf(w, t)) }},
+		{name: "request-slot", weight: 1, takes: aSeat | aClient, hows: purposes, when: requestable, run: requestGrant},
+		{name: "request-key", weight: 4, takes: seatOfKey | aClient, hows: keyNames, when: requestable, run: requestGrant},
+		{name: "approve-grant", weight: 12, takes: aNode | aClient, when: grantWaits, run: approveGrant},
+		{name: "withdraw-grant", weight: 2, takes: aNode | aClient, when: grantWaits, run: withdrawGrant},
 		{name: "revoke-client", weight: 4, takes: aNode | aClient, ops: "RevokeSigningClient",
-			when: func(w *world, t target) bool { return w.clients[t.client].slot != "" && !grantWaits(w, t) },
-			run:  func(w *world, t target) error { return w.revoke(t.m, t.client) }},
-		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "OpenSigningClient", run: (*world).resume,
-			when: func(w *world, t target) bool { // a token that was exposed must stay useless
-				c := w.clients[t.client]
-				return resumable(w, t) || (c.closed && switchable(w, t)) || (c.suspended && c.credential.ended == exposed)
+			when: func(w *world.World, t world.Target) bool { return w.Clients[t.Client].Slot != "" && !grantWaits(w, t) },
+			run:  func(w *world.World, t world.Target) error { return revoke(w, t.M, t.Client) }},
+		{name: "resume-client", weight: 8, takes: aNode | aClient, ops: "OpenSigningClient", run: resume,
+			when: func(w *world.World, t world.Target) bool { // a token that was exposed must stay useless
+				c := w.Clients[t.Client]
+				return world.Resumable(w, t) || (c.Closed && world.Switchable(w, t)) || (c.Suspended && c.Credential.Ended == exposed)
 			}},
-		{name: "enroll-again", weight: 2, takes: aNode | aClient, ops: "CreateEnrollmentCode", run: (*world).enrollAgain,
-			when: func(w *world, t target) bool { // the node may have missed a revocation, which a person would know of
-				c := w.clients[t.client]
-				return c.credential != nil && c.credential.usesModule() && c.credential.ended == "" && c.request == "" && (!c.suspended || !c.everClosed)
+		{name: "enroll-again", weight: 2, takes: aNode | aClient, ops: "CreateEnrollmentCode", run: enrollAgain,
+			when: func(w *world.World, t world.Target) bool { // the node may have missed a revocation, which a person would know of
+				c := w.Clients[t.Client]
+				return c.Credential != nil && c.Credential.UsesModule() && c.Credential.Ended == "" && c.Request == "" && (!c.Suspended || !c.EverClosed)
 			}},
 	}
 }
 
-// A client is a signing client.
-type client struct {
-	terms      // empty while the request to add it waits
-	credential *credential
-	suspended  bool // by a restore, a forced recovery or a theft
-	closed     bool // on purpose
-	everClosed bool // so a backup may have it closed
-
-	request string // waits for approval
-	asked   terms
-}
-
-func (c client) inForce() bool {
-	return c.slot != "" && !c.suspended && !c.closed && c.credential.ended == ""
-}
-
-// terms say which keys a client may use.
-type terms struct {
-	slot, uses string
-	name       string // the label or fingerprint of a key; empty for all keys
-	key        int    // the key that had the name when the terms were written
-	later      []int  // the keys that shared the name then, or have got it since the terms are in force
-	replicas   bool   // for a client that is added
-}
-
-func (w *world) termsOf(t target) terms {
-	switch t.how {
+func termsOf(w *world.World, t world.Target) world.Terms {
+	switch t.How {
 	case "label":
-		named := terms{slot: t.slot, uses: "ca,other", name: t.k.label, key: t.key}
-		for _, k := range w.keys {
-			if k.shares == stems.FindString(t.k.label) {
-				named.later = append(named.later, k.number)
+		named := world.Terms{Slot: t.Slot, Uses: "ca,other", Name: t.K.Label, Key: t.Key}
+		for _, k := range w.Keys {
+			if k.Shares == world.Stems.FindString(t.K.Label) {
+				named.Later = append(named.Later, k.Number)
 			}
 		}
 		return named
 	case "fingerprint":
-		return terms{slot: t.slot, uses: "ca,other", name: t.k.fingerprint, key: t.key}
+		return world.Terms{Slot: t.Slot, Uses: "ca,other", Name: t.K.Fingerprint, Key: t.Key}
 	}
-	return terms{slot: t.slot, uses: t.how}
+	return world.Terms{Slot: t.Slot, Uses: t.How}
 }
 
-func (t terms) String() string {
-	if t.slot == "" {
-		return "nothing"
-	}
-	return fmt.Sprintf("%.16s of slot %s for %s", cmp.Or(t.name, "all keys"), t.slot, t.uses)
-}
-
-// names reports whether the terms certainly cover a key, if its purpose is right.
-func (t terms) names(k *key) bool {
-	return t.slot == k.slot && (t.name == "" || t.name == k.fingerprint || (t.name == k.label && t.key == k.number))
-}
-
-// reaches reports whether the terms may cover a key. A label passes to the keys that replace the one with it.
-func (t terms) reaches(k *key) bool {
-	return t.slot == k.slot && (t.name == "" || t.key == k.number || slices.Contains(t.later, k.number) || stems.FindString(t.name) == k.stem)
-}
-
-// surelySigns reports whether the terms cover a key pair and its known purpose.
-func (t terms) surelySigns(k *key) bool {
-	return t.names(k) && k.kind != symmetric && k.use != "" && strings.Contains(t.uses, k.use)
-}
-
-func grantable(w *world, t target) bool {
-	if t.client == local && !w.program.onNodes {
+func grantable(w *world.World, t world.Target) bool {
+	if t.Client == world.Local && !w.Program.OnNodes {
 		return false
 	}
 
-	c, exists := w.clients[t.client]
-	return slices.Contains(guests, t.client) && (!exists || (c.inForce() && c.request == "")) && (t.k == nil || isCurrent(w, t))
+	c, exists := w.Clients[t.Client]
+	return slices.Contains(world.Guests, t.Client) && (!exists || (c.InForce() && c.Request == "")) && (t.K == nil || isCurrent(w, t))
 }
 
 // requestable leaves out new PKCS#11 clients, which have no credential to try before they are approved.
-func requestable(w *world, t target) bool {
-	return grantable(w, t) && (t.client != server || w.clients[server].inForce())
+func requestable(w *world.World, t world.Target) bool {
+	return grantable(w, t) && (t.Client != world.Server || w.Clients[world.Server].InForce())
 }
 
-func grantWaits(w *world, t target) bool { return w.clients[t.client].request != "" }
-
-// resumable reports whether a suspended client would work again once it is resumed: its credential has not ended and is not lost, and its
-// agent, if it has one, still knows a member.
-func resumable(w *world, t target) bool {
-	c := w.clients[t.client]
-	return c.suspended && c.request == "" && w.last.suspends(t.client) && c.credential.ended == "" && !w.lostPIN(c.credential) &&
-		(c.credential.agent == nil || (t.client == server && c.credential.agent.knows(w.members)))
-}
+func grantWaits(w *world.World, t world.Target) bool { return w.Clients[t.Client].Request != "" }
 
 const appRights = "sign,derive,wrap,create-single,certificates,rename,delete"
 
 // granting returns the act and the command that give a client other terms.
-func (w *world) granting(name string, to terms) (act string, args []string) {
+func granting(w *world.World, name string, to world.Terms) (act string, args []string) {
 	command := "add"
-	flags := []string{"--slot", to.slot, "--purpose", to.uses}
-	_, exists := w.clients[name]
+	flags := []string{"--slot", to.Slot, "--purpose", to.Uses}
+	_, exists := w.Clients[name]
 	switch {
-	case exists && to.name == "":
+	case exists && to.Name == "":
 		command = "change"
 		flags = append(flags, "--all-keys")
 	case exists:
 		command = "change"
-	case name == local:
+	case name == world.Local:
 		flags = append(flags, "--on-nodes")
-	case name == server:
+	case name == world.Server:
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,delete")
-	case name == appOf(to.slot) && w.program.derives():
+	case name == world.AppOf(to.Slot) && w.Program.Derives():
 		flags = append(flags, "--pkcs11", "--rights", appRights)
-	case name == appOf(to.slot) && w.program.hasSecrets():
+	case name == world.AppOf(to.Slot) && w.Program.HasSecrets():
 		flags = append(flags, "--pkcs11", "--rights", "sign,aes,create-single,certificates,rename,delete")
-	case name == appOf(to.slot):
+	case name == world.AppOf(to.Slot):
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,certificates,rename,delete")
 	default:
 		flags = append(flags, "--per-minute", "60000")
 	}
 
-	if to.replicas {
+	if to.Replicas {
 		flags = append(flags, "--replicas")
 	}
-	if to.name != "" {
-		flags = append(flags, "--key", to.name)
+	if to.Name != "" {
+		flags = append(flags, "--key", to.Name)
 	}
 	return "signing." + command, append([]string{"clients", command, name}, flags...)
 }
 
-func (w *world) grant(m *machine, name string, to terms) error {
-	if name == local { // the command waits for the agents
-		if err := w.startNodeAgents(); err != nil {
+func grant(w *world.World, m *world.Machine, name string, to world.Terms) error {
+	if name == world.Local { // the command waits for the agents
+		if err := w.StartNodeAgents(); err != nil {
 			return err
 		}
 	}
 
-	act, args := w.granting(name, to)
-	out, err := w.change(m, act, "", args...)
+	act, args := granting(w, name, to)
+	out, err := w.Change(m, act, "", args...)
 	if err != nil {
 		return err
 	}
 
-	c, exists := w.clients[name]
+	c, exists := w.Clients[name]
 	if !exists {
-		if c.credential, err = w.keep(m, name, out); err != nil {
+		if c.Credential, err = w.Keep(m, name, out); err != nil {
 			return err
 		}
 	}
 
-	c.terms = to
-	w.clients[name] = c
+	c.Terms = to
+	w.Clients[name] = c
 	return nil
 }
 
 // requestGrant first sets a policy, unless one applies. A change that only takes something away is made at once.
-func (w *world) requestGrant(t target) error {
-	if !w.guardsClients(t.slot) {
-		if err := w.do(step{action: "set-policy", node: t.node, how: "signing.add"}); err != nil {
+func requestGrant(w *world.World, t world.Target) error {
+	if !w.GuardsClients(t.Slot) {
+		if err := do(w, world.Step{Action: "set-policy", Node: t.Node, How: "signing.add"}); err != nil {
 			return err
 		}
 	}
 
-	c, exists := w.clients[t.client]
-	_, args := w.granting(t.client, w.termsOf(t))
-	out, err := w.request(t.m, args...)
+	c, exists := w.Clients[t.Client]
+	_, args := granting(w, t.Client, termsOf(w, t))
+	out, err := w.Request(t.M, args...)
 	if err == nil {
-		c.terms = w.termsOf(t)
-	} else if requests, failed := w.newRequests(t.m); failed != nil || len(requests) == 0 {
+		c.Terms = termsOf(w, t)
+	} else if requests, failed := w.NewRequests(t.M); failed != nil || len(requests) == 0 {
 		return cmp.Or(failed, err)
 	} else {
-		c.request = requests[0].ID
-		c.asked = w.termsOf(t)
+		c.Request = requests[0].ID
+		c.Asked = termsOf(w, t)
 	}
 
 	if !exists {
-		if c.credential, err = w.keep(t.m, t.client, out); err != nil {
+		if c.Credential, err = w.Keep(t.M, t.Client, out); err != nil {
 			return err
 		}
 	}
-	w.clients[t.client] = c
+	w.Clients[t.Client] = c
 	return nil
 }
 
-func (w *world) approveGrant(t target) error {
-	used, err := w.approve(t.m, w.clients[t.client].request)
+func approveGrant(w *world.World, t world.Target) error {
+	used, err := w.Approve(t.M, w.Clients[t.Client].Request)
 	if err == nil && !used {
 		return errors.New("an approved grant is not carried out")
 	}
-	w.endRequest(t.client, used)
+	endRequest(w, t.Client, used)
 	return err
 }
 
-func (w *world) withdrawGrant(t target) error {
-	id := w.clients[t.client].request
-	w.endRequest(t.client, false)
-	return w.withdrawID(t.m, id)
+func withdrawGrant(w *world.World, t world.Target) error {
+	id := w.Clients[t.Client].Request
+	endRequest(w, t.Client, false)
+	return w.WithdrawID(t.M, id)
 }
 
-func (w *world) endRequest(name string, granted bool) {
-	c := w.clients[name]
+func endRequest(w *world.World, name string, granted bool) {
+	c := w.Clients[name]
 	if granted {
-		c.terms = c.asked
+		c.Terms = c.Asked
 	}
-	c.request = ""
-	c.asked = terms{}
-	w.clients[name] = c
-	if c.slot == "" {
-		c.credential.end("never approved")
-		delete(w.clients, name)
+	c.Request = ""
+	c.Asked = world.Terms{}
+	w.Clients[name] = c
+	if c.Slot == "" {
+		c.Credential.End("never approved")
+		delete(w.Clients, name)
 	}
 }
 
-func (w *world) revoke(m *machine, name string) error {
-	_, err := w.change(m, "signing.revoke", "", "clients", "revoke", name)
+func revoke(w *world.World, m *world.Machine, name string) error {
+	_, err := w.Change(m, "signing.revoke", "", "clients", "revoke", name)
 	if err == nil {
-		w.clients[name].credential.end("revoked")
-		delete(w.clients, name)
+		w.Clients[name].Credential.End("revoked")
+		delete(w.Clients, name)
 	}
 	return err
 }
 
 // revokeMachines ends the PKCS#11 clients, when their machines cannot know the nodes any more.
-func (w *world) revokeMachines() error {
-	for _, name := range clientNames {
-		c := w.clients[name]
-		if c.credential == nil || c.credential.agent == nil {
+func revokeMachines(w *world.World) error {
+	for _, name := range world.ClientNames {
+		c := w.Clients[name]
+		if c.Credential == nil || c.Credential.Agent == nil {
 			continue
 		}
-		if c.request != "" {
-			if err := w.withdrawGrant(target{step: step{client: name}, m: w.first()}); err != nil {
+		if c.Request != "" {
+			if err := withdrawGrant(w, world.Target{Step: world.Step{Client: name}, M: w.First()}); err != nil {
 				return err
 			}
 		}
 
-		err := w.revoke(w.first(), name)
-		if refused(err) && !slices.Contains(w.seatedSlots(), c.slot) { // the client has ended with its slot
-			c.credential.end("revoked")
-			delete(w.clients, name)
+		err := revoke(w, w.First(), name)
+		if world.Refused(err) && !slices.Contains(w.SeatedSlots(), c.Slot) { // the client has ended with its slot
+			c.Credential.End("revoked")
+			delete(w.Clients, name)
 		} else if err != nil {
 			return err
 		}
@@ -291,66 +226,51 @@ func (w *world) revokeMachines() error {
 }
 
 // suspend records a restore or a forced recovery. The cluster may have missed a revocation.
-func (w *world) suspend() {
-	for name, c := range w.clients {
-		c.suspended = c.slot != ""
-		w.clients[name] = c
+func suspend(w *world.World) {
+	for name, c := range w.Clients {
+		c.Suspended = c.Slot != ""
+		w.Clients[name] = c
 	}
-	w.endAPITokens("from before a restore or a forced recovery")
-	w.lists = nil
+	endAPITokens(w, "from before a restore or a forced recovery")
+	w.Lists = nil
 }
 
 const exposed = "exposed to a stolen node"
 
 // expose ends all tokens, since a stolen node may have seen them.
-func (w *world) expose() {
-	for name, c := range w.clients {
-		if !c.credential.usesModule() {
-			c.credential.end(exposed)
-			c.suspended = c.slot != ""
-			w.clients[name] = c
+func expose(w *world.World) {
+	for name, c := range w.Clients {
+		if !c.Credential.UsesModule() {
+			c.Credential.End(exposed)
+			c.Suspended = c.Slot != ""
+			w.Clients[name] = c
 		}
 	}
-	w.endAPITokens(exposed)
+	endAPITokens(w, exposed)
 }
 
-func (w *world) resume(t target) error {
-	_, err := w.change(t.m, "signing.open", "", "clients", "open", t.client)
-	c := w.clients[t.client]
+func resume(w *world.World, t world.Target) error {
+	_, err := w.Change(t.M, "signing.open", "", "clients", "open", t.Client)
+	c := w.Clients[t.Client]
 	if err == nil {
-		c.suspended = false
-		c.closed = false
-		w.clients[t.client] = c
+		c.Suspended = false
+		c.Closed = false
+		w.Clients[t.Client] = c
 	}
 	return err
 }
 
-func (w *world) enrollAgain(t target) error {
-	out, err := w.change(t.m, "", "", "clients", "new-code", t.client)
+func enrollAgain(w *world.World, t world.Target) error {
+	out, err := w.Change(t.M, "", "", "clients", "new-code", t.Client)
 	if err != nil {
 		return err
 	}
-	c := w.clients[t.client]
-	c.credential.end("replaced with a new code")
-	if c.credential, err = w.keep(t.m, t.client, out); err != nil {
+	c := w.Clients[t.Client]
+	c.Credential.End("replaced with a new code")
+	if c.Credential, err = w.Keep(t.M, t.Client, out); err != nil {
 		return err
 	}
-	c.suspended = false
-	w.clients[t.client] = c
+	c.Suspended = false
+	w.Clients[t.Client] = c
 	return nil
-}
-
-// clientRemedy returns the action against a client that waits, is suspended, or has lost its PIN.
-func (w *world) clientRemedy(name string) string {
-	switch c, t := w.clients[name], (target{step: step{client: name}}); {
-	case c.request != "":
-		return "withdraw-grant"
-	case c.slot != "" && w.lostPIN(c.credential):
-		return "revoke-client"
-	case c.slot == "" || c.inForce():
-		return ""
-	case resumable(w, t) || (c.closed && switchable(w, t)):
-		return "resume-client"
-	}
-	return "revoke-client"
 }

@@ -13,153 +13,157 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // keyActions are what people do with keys.
 var keyActions = []action{
-	{name: "create-key", weight: 8, takes: aSeat | aNumber, hows: []string{plain, plain, plain, "other", fixed, symmetric, wrapping}, ops: "CreateKey",
-		when: roomForKey, run: (*world).createKey},
-	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: profiles, ops: "ImportKey", when: roomForKey, run: (*world).importKey},
-	{name: "rename-key", weight: 5, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, ops: "RenameKey", when: isCurrent, run: (*world).renameKey},
-	{name: "certify", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
-		when: func(w *world, t target) bool { return isCurrent(w, t) && !t.k.hasRealCertificate() }},
-	{name: "renew", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: (*world).certify,
-		when: func(w *world, t target) bool { return isCurrent(w, t) && t.k.hasRealCertificate() }},
+	{name: "create-key", weight: 8, takes: aSeat | aNumber,
+		hows: []string{p11child.Plain, p11child.Plain, p11child.Plain, "other", p11child.Fixed, p11child.Symmetric, p11child.Wrapping}, ops: "CreateKey",
+		when: roomForKey, run: createKey},
+	{name: "import-key", weight: 3, takes: aSeat | aNumber, hows: profiles, ops: "ImportKey", when: roomForKey, run: importKey},
+	{name: "rename-key", weight: 5, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, ops: "RenameKey", when: isCurrent, run: renameKey},
+	{name: "certify", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: certify,
+		when: func(w *world.World, t world.Target) bool { return isCurrent(w, t) && !t.K.HasRealCertificate() }},
+	{name: "renew", weight: 5, takes: seatOfKey, ops: "CreateCertificate", run: certify,
+		when: func(w *world.World, t world.Target) bool { return isCurrent(w, t) && t.K.HasRealCertificate() }},
 	{name: "import-certificate", weight: 5, takes: seatOfKey, hows: append([]string{"chain", "chain"}, profiles...), ops: "ImportCertificate",
-		when: isCurrent, run: (*world).importCertificate},
+		when: isCurrent, run: importCertificate},
 	{name: "accept-key", weight: 3, takes: seatOfKey, ops: "AcceptKey",
-		when: func(w *world, t target) bool { return w.needsAcceptance(w.last, t.k) },
-		run: func(w *world, t target) error {
-			t.k.waived = w.last.backup(t.k).Backup.File == ""
-			return w.onKey(t, "", "accept", "--reason", "it has a backup of the vendor")
+		when: func(w *world.World, t world.Target) bool { return w.NeedsAcceptance(w.Last, t.K) },
+		run: func(w *world.World, t world.Target) error {
+			t.K.Waived = w.Last.Backup(t.K).Backup.File == ""
+			return onKey(w, t, "", "accept", "--reason", "it has a backup of the vendor")
 		}},
-	{name: "remove-key", weight: 3, takes: seatOfKey, ops: "RemoveKey", run: (*world).removeKey,
-		when: func(_ *world, t target) bool { return t.k.usable() && t.m.open(t.slot) && t.m.holds(t.k) }},
-	{name: "destroy-key", weight: 4, takes: seatOfKey, ops: "DestroyKey", run: (*world).destroyKey,
-		when: func(_ *world, t target) bool { return t.k.usable() && t.k.request == "" }},
-	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, ops: "WithdrawDestruction", run: (*world).withdrawDestruction,
-		when: func(w *world, t target) bool {
-			return t.k.ordered && len(w.holders(t.k)) > 0 && w.twin(t.k) == nil
+	{name: "remove-key", weight: 3, takes: seatOfKey, ops: "RemoveKey", run: removeKey,
+		when: func(_ *world.World, t world.Target) bool { return t.K.Usable() && t.M.Open(t.Slot) && t.M.Holds(t.K) }},
+	{name: "destroy-key", weight: 4, takes: seatOfKey, ops: "DestroyKey", run: destroyKey,
+		when: func(_ *world.World, t world.Target) bool { return t.K.Usable() && t.K.Request == "" }},
+	{name: "withdraw-destruction", weight: 12, takes: seatOfKey, ops: "WithdrawDestruction", run: withdrawDestruction,
+		when: func(w *world.World, t world.Target) bool {
+			return t.K.Ordered && len(w.Holders(t.K)) > 0 && w.Twin(t.K) == nil
 		}},
-	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: (*world).confirmLoss,
-		when: func(w *world, t target) bool { return w.program.has("confirm-loss") && t.k.expected() && t.k.vanished }},
-	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: (*world).confirmCertificateLoss,
-		when: func(w *world, t target) bool { return w.program.carries && isCurrent(w, t) && t.k.lacksCertificate() }},
+	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: confirmLoss,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.Has("confirm-loss") && t.K.Expected() && t.K.Vanished
+		}},
+	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: confirmCertificateLoss,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.Carries && isCurrent(w, t) && t.K.LacksCertificate()
+		}},
 	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "restore", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
-		run: (*world).decideDeletion,
-		when: func(w *world, t target) bool {
-			applies := t.how == "restore" || t.k.mayEnd == byPolicy
-			return t.k.usable() && w.last.anywhere(t.k, "removed") && applies
+		run: decideDeletion,
+		when: func(w *world.World, t world.Target) bool {
+			applies := t.How == "restore" || t.K.MayEnd == world.ByPolicy
+			return t.K.Usable() && w.Last.Anywhere(t.K, "removed") && applies
 		}},
-	{name: "release-key", weight: 8, takes: seatOfKey, ops: "ReleaseKeys", run: (*world).releaseKey,
-		when: func(w *world, t target) bool {
-			return t.k.usable() && w.slots[t.slot].sync == "approval" && w.last.anywhere(t.k, "missing")
+	{name: "release-key", weight: 8, takes: seatOfKey, ops: "ReleaseKeys", run: releaseKey,
+		when: func(w *world.World, t world.Target) bool {
+			return t.K.Usable() && w.Slots[t.Slot].Sync == "approval" && w.Last.Anywhere(t.K, "missing")
 		}},
-	{name: "carry-package", weight: 8, takes: seatOfKey, ops: "CreatePackage UploadPackage ImportPackage", run: (*world).carryPackage,
-		when: func(w *world, t target) bool {
-			return w.slots[t.slot].sync == "manual" && isCurrent(w, t) && w.receiver(t.k) != nil
+	{name: "carry-package", weight: 8, takes: seatOfKey, ops: "CreatePackage UploadPackage ImportPackage", run: carryPackage,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Slots[t.Slot].Sync == "manual" && isCurrent(w, t) && receiver(w, t.K) != nil
 		}},
 }
 
-func isCurrent(w *world, t target) bool { return w.current(t.m, t.k) }
-
-// needsAcceptance reports whether a node or the backups lack a key that cannot be copied.
-func (w *world) needsAcceptance(v *view, k *key) bool {
-	r, _ := v.row(k)
-	return k.usable() && k.stays() && (r.Accepted == nil || v.backup(k).Ended) && (v.backup(k).Status != "backed-up" || len(w.holders(k)) < len(w.members))
-}
+func isCurrent(w *world.World, t world.Target) bool { return w.Current(t.M, t.K) }
 
 // fewKeys keeps the number of keys small, so that many steps concern the same one.
-func (w *world) fewKeys() bool {
+func fewKeys(w *world.World) bool {
 	n := 0
-	for _, k := range w.keys {
-		if k.usable() {
+	for _, k := range w.Keys {
+		if k.Usable() {
 			n++
 		}
 	}
 	return n < 5
 }
 
-func roomForKey(w *world, t target) bool { return t.m.open(t.slot) && w.fewKeys() }
+func roomForKey(w *world.World, t world.Target) bool { return t.M.Open(t.Slot) && fewKeys(w) }
 
 // newKey returns the key that a step creates, without its public key.
-func newKey(t target, kind string) *key {
-	stem := fmt.Sprintf("key%d", t.fresh)
-	return &key{number: t.fresh, slot: t.slot, kind: kind, stem: stem, entry: entry{label: stem, id: fmt.Sprintf("%04x", t.fresh)}}
+func newKey(t world.Target, kind string) *world.Key {
+	stem := fmt.Sprintf("key%d", t.Fresh)
+	return &world.Key{Number: t.Fresh, Slot: t.Slot, Kind: kind, Stem: stem, Entry: world.Entry{Label: stem, ID: fmt.Sprintf("%04x", t.Fresh)}}
 }
 
 // renamed returns the entry that a key has after a step has renamed it.
-func renamed(t target) entry {
-	e := t.k.entry
-	e.label = fmt.Sprintf("%s-%d", t.k.stem, t.fresh)
-	if t.how == "id" {
-		e.id = fmt.Sprintf("%04x", t.fresh)
+func renamed(t world.Target) world.Entry {
+	e := t.K.Entry
+	e.Label = fmt.Sprintf("%s-%d", t.K.Stem, t.Fresh)
+	if t.How == "id" {
+		e.ID = fmt.Sprintf("%04x", t.Fresh)
 	}
 	return e
 }
 
-func (w *world) add(k *key, public []byte) {
-	k.public = public
-	k.fingerprint = digest(public)
-	w.keys = append(w.keys, k)
+func add(w *world.World, k *world.Key, public []byte) {
+	k.Public = public
+	k.Fingerprint = world.Digest(public)
+	w.Keys = append(w.Keys, k)
 }
 
 // onKey runs a command of "keyferry keys" for the key of a step.
-func (w *world) onKey(t target, act, command string, flags ...string) error {
-	_, err := w.change(t.m, act, "", append([]string{"keys", command, t.slot, t.k.fingerprint[:16]}, flags...)...)
+func onKey(w *world.World, t world.Target, act, command string, flags ...string) error {
+	_, err := w.Change(t.M, act, "", append([]string{"keys", command, t.Slot, t.K.Fingerprint[:16]}, flags...)...)
 	return err
 }
 
-func (w *world) createKey(t target) error { return w.createKeyAs(t, newKey(t, plain)) }
+func createKey(w *world.World, t world.Target) error {
+	return createKeyAs(w, t, newKey(t, p11child.Plain))
+}
 
 // createKeyAs creates a key with the names of k.
-func (w *world) createKeyAs(t target, k *key) error {
-	args := []string{"keys", "create", t.slot, "--label", k.label, "--id", k.id}
-	k.use = "ca"
-	switch t.how {
-	case fixed:
-		k.kind = fixed
+func createKeyAs(w *world.World, t world.Target, k *world.Key) error {
+	args := []string{"keys", "create", t.Slot, "--label", k.Label, "--id", k.ID}
+	k.Use = "ca"
+	switch t.How {
+	case p11child.Fixed:
+		k.Kind = p11child.Fixed
 		args = append(args, "--non-extractable")
-	case symmetric:
-		k.kind = symmetric
-		k.use = "other"
+	case p11child.Symmetric:
+		k.Kind = p11child.Symmetric
+		k.Use = "other"
 		args = append(args, "--type", "aes-256")
-	case wrapping:
-		k.kind = symmetric
-		k.wraps = true
-		k.use = "other"
-		args = append(args, "--type", wrapping)
+	case p11child.Wrapping:
+		k.Kind = p11child.Symmetric
+		k.Wraps = true
+		k.Use = "other"
+		args = append(args, "--type", p11child.Wrapping)
 	case "other":
-		k.use = t.how
-		args = append(args, "--purpose", t.how)
+		k.Use = t.How
+		args = append(args, "--purpose", t.How)
 	}
 
 	var made struct{ Fingerprint string }
-	if err := w.changeInto(&made, t.m, "key.create", "", args...); err != nil {
+	if err := w.ChangeInto(&made, t.M, "key.create", "", args...); err != nil {
 		return err
 	}
-	if other := w.key(k.number); other != nil {
-		return w.broken(nameTaken, "%s, and %.16s on %s", other, made.Fingerprint, t.node)
+	if other := w.Key(k.Number); other != nil {
+		return w.Broken(nameTaken, "%s, and %.16s on %s", other, made.Fingerprint, t.Node)
 	}
-	return w.awaitNewKey(t.m, k, made.Fingerprint)
+	return awaitNewKey(w, t.M, k, made.Fingerprint)
 }
 
 // awaitNewKey adds a key to the record once it signs on the machine that has created it.
-func (w *world) awaitNewKey(m *machine, k *key, fingerprint string) error {
-	return w.eventually(func() error {
-		tokens, err := m.readTokens()
-		if h, signs := tokens[k.slot][fingerprint]; signs {
-			w.add(k, h.public)
+func awaitNewKey(w *world.World, m *world.Machine, k *world.Key, fingerprint string) error {
+	return w.Eventually(func() error {
+		tokens, err := m.ReadTokens()
+		if h, signs := tokens[k.Slot][fingerprint]; signs {
+			add(w, k, h.Public)
 			return nil
 		} else if err != nil {
 			return err
 		}
-		return w.broken(presentDiffers, "the new key %s does not sign on %s", k.label, m.name)
+		return w.Broken(world.PresentDiffers, "the new key %s does not sign on %s", k.Label, m.Name)
 	})
 }
 
-func (w *world) importKey(t target) error {
-	k := newKey(t, plain)
+func importKey(w *world.World, t world.Target) error {
+	k := newKey(t, p11child.Plain)
 	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
@@ -171,249 +175,236 @@ func (w *world) importKey(t target) error {
 		return err
 	}
 
-	der, err := w.issue(k, public, t.how)
+	der, err := issue(w, k, public, t.How)
 	if err != nil {
 		return err
 	}
 
-	file, err := w.writePEM("key-with-"+t.how+"-certificate", pem.Block{Type: "PRIVATE KEY", Bytes: private}, pem.Block{Type: "CERTIFICATE", Bytes: der})
+	file, err := writePEM(w, "key-with-"+t.How+"-certificate", pem.Block{Type: "PRIVATE KEY", Bytes: private}, pem.Block{Type: "CERTIFICATE", Bytes: der})
 	if err != nil {
 		return err
 	}
-	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--label", k.label, "--id", k.id, "--confirm"); err != nil {
+	if _, err := w.Change(t.M, "key.import", "", "keys", "import", t.Slot, file, "--label", k.Label, "--id", k.ID, "--confirm"); err != nil {
 		return err
 	}
 
-	k.certs = digest(der)
-	w.add(k, public)
+	k.Certs = world.Digest(der)
+	add(w, k, public)
 	return nil
 }
 
-func (w *world) renameKey(t target) error {
+func renameKey(w *world.World, t world.Target) error {
 	e := renamed(t)
-	err := w.onKey(t, "key.rename", "rename", "--label", e.label, "--id", e.id)
+	err := onKey(w, t, "key.rename", "rename", "--label", e.Label, "--id", e.ID)
 	if err == nil {
-		t.k.entry = e
+		t.K.Entry = e
 	}
 	return err
 }
 
-func (w *world) certify(t target) error {
-	name := t.k.label
-	if w.find(func(k *key) bool { return k != t.k && k.label == name }) != nil {
-		name = t.k.id
+func certify(w *world.World, t world.Target) error {
+	name := t.K.Label
+	if w.Find(func(k *world.Key) bool { return k != t.K && k.Label == name }) != nil {
+		name = t.K.ID
 	}
-	args := []string{"keys", "certify", t.slot, name, "--name", t.k.stem, "--purpose", "ca"}
-	if t.k.hasRealCertificate() {
+	args := []string{"keys", "certify", t.Slot, name, "--name", t.K.Stem, "--purpose", "ca"}
+	if t.K.HasRealCertificate() {
 		args = append(args[:4], "--replace", "--self-signed")
 	}
 	var made struct{ Chain []struct{ SHA256 string } }
-	if err := w.changeInto(&made, t.m, "certificate.issue", "", args...); err != nil {
+	if err := w.ChangeInto(&made, t.M, "certificate.issue", "", args...); err != nil {
 		return err
 	}
-	return w.replaceCertificate(t.m, t.k, made.Chain[0].SHA256)
+	return replaceCertificate(w, t.M, t.K, made.Chain[0].SHA256)
 }
 
-func (w *world) importCertificate(t target) error {
-	der, issuer, err := w.issueChain(t.k, t.k.public, t.how)
+func importCertificate(w *world.World, t world.Target) error {
+	der, issuer, err := issueChain(w, t.K, t.K.Public, t.How)
 	if err != nil {
 		return err
 	}
 
 	blocks := []pem.Block{{Type: "CERTIFICATE", Bytes: der}}
-	if t.how == "chain" {
+	if t.How == "chain" {
 		blocks = append(blocks, pem.Block{Type: "CERTIFICATE", Bytes: issuer.Raw})
 	}
 
-	file, err := w.writePEM(t.how+"-certificate", blocks...)
+	file, err := writePEM(w, t.How+"-certificate", blocks...)
 	if err != nil {
 		return err
 	}
-	if err := w.onKey(t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
+	if err := onKey(w, t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
 		return err
 	}
 
-	delete(w.issuers, t.k.fingerprint)
-	switch t.how {
+	delete(w.Issuers, t.K.Fingerprint)
+	switch t.How {
 	case "chain":
-		w.issuers[t.k.fingerprint] = hex.EncodeToString(issuer.SubjectKeyId)
+		w.Issuers[t.K.Fingerprint] = hex.EncodeToString(issuer.SubjectKeyId)
 	case "server":
-		t.k.use = "" // the person has confirmed what that changes
+		t.K.Use = "" // the person has confirmed what that changes
 	}
-	return w.replaceCertificate(t.m, t.k, digest(der))
+	return replaceCertificate(w, t.M, t.K, world.Digest(der))
 }
 
 // replaceCertificate records a change of a key's certificate, and checks that the history has the one that is gone.
-func (w *world) replaceCertificate(m *machine, k *key, next string) error {
-	before := k.certs
-	k.certs = next
+func replaceCertificate(w *world.World, m *world.Machine, k *world.Key, next string) error {
+	before := k.Certs
+	k.Certs = next
 	if before == "" {
 		return nil
 	}
 
-	return w.eventually(func() error {
+	return w.Eventually(func() error {
 		var history struct{ Earlier json.RawMessage }
-		if err := m.get("/slots/"+k.slot+"/key/"+k.fingerprint+"/certificate", &history); err != nil {
+		if err := m.Get("/slots/"+k.Slot+"/key/"+k.Fingerprint+"/certificate", &history); err != nil {
 			return err
 		}
 		if !strings.Contains(string(history.Earlier), before) {
-			return w.broken(notInHistory, "\"keyferry keys certificate-history\" lacks %.16s for %s", before, k)
+			return w.Broken(world.NotInHistory, "\"keyferry keys certificate-history\" lacks %.16s for %s", before, k)
 		}
 		return nil
 	})
 }
 
-func (w *world) removeKey(t target) error {
-	w.doubt(t.k)
-	flags := []string{"--confirm", t.m.seats[t.slot].seen[t.k.fingerprint].label}
-	last := w.listedOnlyOn(t.m, t.k)
+func removeKey(w *world.World, t world.Target) error {
+	w.Doubt(t.K)
+	flags := []string{"--confirm", t.M.Seats[t.Slot].Seen[t.K.Fingerprint].Label}
+	last := w.ListedOnlyOn(t.M, t.K)
 	if last {
 		flags = append(flags, "--last-copy")
 	}
-	err := w.onKey(t, "key.remove-here", "remove", flags...)
+	err := onKey(w, t, "key.remove-here", "remove", flags...)
 	if err == nil && last {
-		t.k.end = byPerson
+		t.K.End = world.ByPerson
 	}
 	return err
 }
 
 // listedLabel returns the label that a person sees in the list of keys.
-func (w *world) listedLabel(k *key) string {
-	r, _ := w.last.row(k)
+func listedLabel(w *world.World, k *world.Key) string {
+	r, _ := w.Last.Row(k)
 	return r.Key.Label
 }
 
-func (w *world) destroyKey(t target) error {
-	err := w.onKey(t, "key.destroy", "destroy", "--confirm", w.listedLabel(t.k))
+func destroyKey(w *world.World, t world.Target) error {
+	err := onKey(w, t, "key.destroy", "destroy", "--confirm", listedLabel(w, t.K))
 	if err == nil {
-		t.k.end = byPerson
-		t.k.ordered = true
+		t.K.End = world.ByPerson
+		t.K.Ordered = true
 	}
 	return err
 }
 
 // withdrawDestruction asks for the way back first, because the command restores a key whose destruction has begun from a backup or escrow.
-func (w *world) withdrawDestruction(t target) error {
-	out, err := w.typed(t.m, "", "keys", "restore", t.slot, t.k.fingerprint, "--destroyed", "--dry-run", "-o", "json")
+func withdrawDestruction(w *world.World, t world.Target) error {
+	out, err := w.Typed(t.M, "", "keys", "restore", t.Slot, t.K.Fingerprint, "--destroyed", "--dry-run", "-o", "json")
 	if err != nil {
 		return err
 	}
 
 	var ways []struct{ Way string }
 	if json.Unmarshal([]byte(out), &ways) != nil || len(ways) != 1 || ways[0].Way != "withdraw" {
-		return refusal("the order can no longer be withdrawn")
+		return world.Refusal("the order can no longer be withdrawn")
 	}
 
-	err = w.onKey(t, "", "restore", "--destroyed")
+	err = onKey(w, t, "", "restore", "--destroyed")
 	if err == nil {
-		t.k.revive()
+		t.K.Revive()
 	}
 	return err
 }
 
-func (w *world) confirmLoss(t target) error {
-	err := w.onKey(t, "", "confirm-loss", "--reason", "it is no longer needed", "--yes")
+func confirmLoss(w *world.World, t world.Target) error {
+	err := onKey(w, t, "", "confirm-loss", "--reason", "it is no longer needed", "--yes")
 	if err == nil {
-		t.k.end = byPerson
+		t.K.End = world.ByPerson
 	}
 	return err
 }
 
-func (k *key) lacksCertificate() bool { return k.certified && k.certs == "" }
-
-func (w *world) confirmCertificateLoss(t target) error {
-	err := w.onKey(t, "", "confirm-loss", "--certificate", "--reason", "it needs none", "--yes")
+func confirmCertificateLoss(w *world.World, t world.Target) error {
+	err := onKey(w, t, "", "confirm-loss", "--certificate", "--reason", "it needs none", "--yes")
 	if err == nil {
-		t.k.certified = false
+		t.K.Certified = false
 	}
 	return err
 }
 
-// anywhere reports whether a key has a state on some node.
-func (v *view) anywhere(k *key, state string) bool {
-	r, _ := v.row(k)
-	for _, s := range r.Nodes {
-		if s == state {
-			return true
-		}
-	}
-	return false
-}
-
-func (w *world) decideDeletion(t target) error {
-	if t.how == "restore" {
-		return w.copyBack(t)
+func decideDeletion(w *world.World, t world.Target) error {
+	if t.How == "restore" {
+		return copyBack(w, t)
 	}
 
-	_, err := w.change(t.m, "", "", "sync", "follow", t.slot, t.k.fingerprint)
+	_, err := w.Change(t.M, "", "", "sync", "follow", t.Slot, t.K.Fingerprint)
 	if err == nil {
-		t.k.end = byPerson
-		t.k.ordered = true
+		t.K.End = world.ByPerson
+		t.K.Ordered = true
 	}
 	return err
 }
 
 // copyBack restores a key from the nodes that still have it. With --to, the command takes no other way.
-func (w *world) copyBack(t target) error {
-	if err := w.reviewOperation(t.m, "/sync/restore", map[string]any{"slot": t.slot, "keys": []string{t.k.fingerprint}}); err != nil {
+func copyBack(w *world.World, t world.Target) error {
+	if err := w.ReviewOperation(t.M, "/sync/restore", map[string]any{"slot": t.Slot, "keys": []string{t.K.Fingerprint}}); err != nil {
 		return err
 	}
 
 	var nodes []string
-	for _, m := range w.members {
-		nodes = append(nodes, m.name)
+	for _, m := range w.Members {
+		nodes = append(nodes, m.Name)
 	}
 
-	_, err := w.change(t.m, "", "", "keys", "restore", t.slot, t.k.fingerprint, "--to", strings.Join(nodes, ","))
+	_, err := w.Change(t.M, "", "", "keys", "restore", t.Slot, t.K.Fingerprint, "--to", strings.Join(nodes, ","))
 	return err
 }
 
 // receiver returns an open node that lacks a key or its current entry.
-func (w *world) receiver(k *key) *machine {
-	r, _ := w.last.row(k)
-	for _, m := range w.running() {
-		if state := r.Nodes[m.name]; m.open(k.slot) && (state == "missing" || state == "incomplete") {
+func receiver(w *world.World, k *world.Key) *world.Machine {
+	r, _ := w.Last.Row(k)
+	for _, m := range w.Running() {
+		if state := r.Nodes[m.Name]; m.Open(k.Slot) && (state == "missing" || state == "incomplete") {
 			return m
 		}
 	}
 	return nil
 }
 
-func (w *world) releaseKey(t target) error {
-	if _, err := w.change(t.m, "sync.release", "", "sync", "release", "--slot", t.slot, "--key", t.k.fingerprint); err != nil {
+func releaseKey(w *world.World, t world.Target) error {
+	if _, err := w.Change(t.M, "sync.release", "", "sync", "release", "--slot", t.Slot, "--key", t.K.Fingerprint); err != nil {
 		return err
 	}
-	to := w.receiver(t.k)
-	if to == nil || !w.last.anywhere(t.k, "present") || w.twin(t.k) != nil {
+	to := receiver(w, t.K)
+	if to == nil || !w.Last.Anywhere(t.K, "present") || w.Twin(t.K) != nil {
 		return nil
 	}
-	return w.awaitCopy(to, t.k, notCopied)
+	return awaitCopy(w, to, t.K, world.NotCopied)
 }
 
-func (w *world) awaitCopy(m *machine, k *key, otherwise kind) error {
-	return w.eventually(func() error {
-		tokens, err := m.readTokens()
-		if err != nil || tokens[k.slot].has(k) {
+func awaitCopy(w *world.World, m *world.Machine, k *world.Key, otherwise world.Kind) error {
+	return w.Eventually(func() error {
+		tokens, err := m.ReadTokens()
+		if err != nil || tokens[k.Slot].Has(k) {
 			return err
 		}
-		return w.broken(otherwise, "%s does not arrive on %s", k, m.name)
+		return w.Broken(otherwise, "%s does not arrive on %s", k, m.Name)
 	})
 }
 
-func (w *world) carryPackage(t target) error {
-	to := w.receiver(t.k)
-	file := filepath.Join(w.dir, "keys.keyferry")
+func carryPackage(w *world.World, t world.Target) error {
+	to := receiver(w, t.K)
+	file := filepath.Join(w.Dir, "keys.keyferry")
 	defer os.Remove(file)
 
-	args := []string{"sync", "create", "--slot", t.slot, "--key", t.k.fingerprint, "--to", to.name, "--file", file}
-	if to.holds(t.k) {
+	args := []string{"sync", "create", "--slot", t.Slot, "--key", t.K.Fingerprint, "--to", to.Name, "--file", file}
+	if to.Holds(t.K) {
 		args = append(args, "--certificates")
 	}
-	if _, err := w.change(t.m, "sync.build", "", args...); err != nil {
+	if _, err := w.Change(t.M, "sync.build", "", args...); err != nil {
 		return err
 	}
-	if _, err := w.change(to, "sync.import", "", "sync", "import", file); err != nil {
+	if _, err := w.Change(to, "sync.import", "", "sync", "import", file); err != nil {
 		return err
 	}
-	return w.awaitCopy(to, t.k, notCopied)
+	return awaitCopy(w, to, t.K, world.NotCopied)
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 var stops = []string{"stop", "kill"}
@@ -14,63 +16,63 @@ var stops = []string{"stop", "kill"}
 func nodeActions() []action {
 	return []action{
 		{name: "stop-node", weight: 5, takes: aNode, hows: stops,
-			when: func(w *world, _ target) bool { return len(w.running()) == 3 },
-			run:  func(w *world, t target) error { return w.stop(t.m, t.how) }},
+			when: func(w *world.World, _ world.Target) bool { return len(w.Running()) == 3 },
+			run:  func(w *world.World, t world.Target) error { return w.Stop(t.M, t.How) }},
 		{name: "start-node", weight: 5, takes: anyNode,
-			when: func(_ *world, t target) bool { return t.m != nil && !t.m.running() },
-			run:  func(w *world, t target) error { return w.start(t.m) }},
-		{name: "restart-node", weight: 2, takes: aNode, hows: stops, run: func(w *world, t target) error { return w.restart(t.how, t.m) }},
-		{name: "restart-all", weight: 2, hows: stops, run: func(w *world, t target) error { return w.restart(t.how, w.running()...) }},
-		{name: "add-node", weight: 6, takes: anyNode, ops: "InitCluster InviteNode JoinCluster ReplaceOwner", run: (*world).addNode,
-			when: func(w *world, t target) bool { return t.m == nil && w.allRunning() }},
-		{name: "remove-node", weight: 2, takes: anyNode, ops: "RemoveNode", when: dispensable, run: (*world).removeNode},
-		{name: "declare-stolen", weight: 2, takes: anyNode, ops: "SettleTheft", when: dispensable, run: (*world).declareStolen},
-		{name: "replace-node", weight: 2, takes: anyNode, ops: "ReplaceNode", run: (*world).replaceNode,
-			when: func(w *world, t target) bool {
-				return dispensable(w, t) && len(w.members) == 3 && t.m != w.owner && w.owner != nil
+			when: func(_ *world.World, t world.Target) bool { return t.M != nil && !t.M.Running() },
+			run:  func(w *world.World, t world.Target) error { return w.Start(t.M) }},
+		{name: "restart-node", weight: 2, takes: aNode, hows: stops, run: func(w *world.World, t world.Target) error { return restart(w, t.How, t.M) }},
+		{name: "restart-all", weight: 2, hows: stops, run: func(w *world.World, t world.Target) error { return restart(w, t.How, w.Running()...) }},
+		{name: "add-node", weight: 6, takes: anyNode, ops: "InitCluster InviteNode JoinCluster ReplaceOwner", run: addNode,
+			when: func(w *world.World, t world.Target) bool { return t.M == nil && w.AllRunning() }},
+		{name: "remove-node", weight: 2, takes: anyNode, ops: "RemoveNode", when: dispensable, run: removeNode},
+		{name: "declare-stolen", weight: 2, takes: anyNode, ops: "SettleTheft", when: dispensable, run: declareStolen},
+		{name: "replace-node", weight: 2, takes: anyNode, ops: "ReplaceNode", run: replaceNode,
+			when: func(w *world.World, t world.Target) bool {
+				return dispensable(w, t) && len(w.Members) == 3 && t.M != w.Owner && w.Owner != nil
 			}},
 		{name: "go-offline", weight: 3, takes: aNode | aNumber, hows: []string{"briefly", "restore"}, ops: "ChangeSettings",
-			when: mayGoOffline, run: (*world).goOffline},
-		{name: "force-recovery", weight: 2, takes: anyNode, ops: "ForceRecovery", run: (*world).forceRecovery,
-			when: func(w *world, t target) bool { return forcible(w, t) && (t.m.running() || !w.lags(t.m)) }},
-		{name: "force-lagging-node", weight: 10, takes: anyNode, run: (*world).forceRecovery,
-			when: func(w *world, t target) bool { return forcible(w, t) && !t.m.running() && w.lags(t.m) }},
+			when: mayGoOffline, run: goOffline},
+		{name: "force-recovery", weight: 2, takes: anyNode, ops: "ForceRecovery", run: forceRecovery,
+			when: func(w *world.World, t world.Target) bool { return forcible(w, t) && (t.M.Running() || !lags(w, t.M)) }},
+		{name: "force-lagging-node", weight: 10, takes: anyNode, run: forceRecovery,
+			when: func(w *world.World, t world.Target) bool { return forcible(w, t) && !t.M.Running() && lags(w, t.M) }},
 	}
 }
 
 // forcible reports whether a member with a token could be forced to continue without the others. Under a policy on removing nodes,
 // people would have to agree in its console first, which the explorer does not do.
-func forcible(w *world, t target) bool {
-	if t.m == nil || len(w.members) == 1 || len(t.m.seats) == 0 {
+func forcible(w *world.World, t world.Target) bool {
+	if t.M == nil || len(w.Members) == 1 || len(t.M.Seats) == 0 {
 		return false
 	}
 
-	known := w.record
-	if !t.m.running() {
-		known = t.m.missed
+	known := w.Record
+	if !t.M.Running() {
+		known = t.M.Missed
 	}
-	return !known.policies[policy{Act: "node.remove"}]
+	return !known.Policies[world.Policy{Act: "node.remove"}]
 }
 
 // lags reports whether a stopped node has missed a change of accounts, policies, clients, slots, the recovery code or the card.
-func (w *world) lags(m *machine) bool {
-	return m.missed.settings(true) != w.settings(true) || m.missed.code != w.code || m.missed.card != w.card
+func lags(w *world.World, m *world.Machine) bool {
+	return m.Missed.Settings(true) != w.Settings(true) || m.Missed.Code != w.Code || m.Missed.Card != w.Card
 }
 
 // dispensable reports whether all other nodes are running, and one of them has a token.
-func dispensable(w *world, t target) bool {
-	return t.m != nil && !slices.ContainsFunc(w.members, func(m *machine) bool { return m != t.m && !m.running() }) &&
-		slices.ContainsFunc(w.others(t.m), func(m *machine) bool { return len(m.seats) > 0 })
+func dispensable(w *world.World, t world.Target) bool {
+	return t.M != nil && !slices.ContainsFunc(w.Members, func(m *world.Machine) bool { return m != t.M && !m.Running() }) &&
+		slices.ContainsFunc(w.Others(t.M), func(m *world.Machine) bool { return len(m.Seats) > 0 })
 }
 
-func (w *world) restart(how string, machines ...*machine) error {
+func restart(w *world.World, how string, machines ...*world.Machine) error {
 	for _, m := range machines {
-		if err := w.stop(m, how); err != nil {
+		if err := w.Stop(m, how); err != nil {
 			return err
 		}
 	}
 	for _, m := range machines {
-		if err := w.start(m); err != nil {
+		if err := w.Start(m); err != nil {
 			return err
 		}
 	}
@@ -80,249 +82,241 @@ func (w *world) restart(how string, machines ...*machine) error {
 type invitation struct{ Code, Address, Fingerprint, Invitation string }
 
 // join lets a new machine join and creates its slots.
-func (w *world) join(name string, i invitation) error {
-	m, err := w.newMachine(name)
+func join(w *world.World, name string, i invitation) error {
+	m, err := w.NewMachine(name)
 	if err != nil {
 		return err
 	}
 
-	delete(w.left, name)
-	if err := w.enter(m, i); err != nil {
+	delete(w.Left, name)
+	if err := enter(w, m, i); err != nil {
 		return err
 	}
 
-	for _, slot := range slotNames {
-		if err := w.createSlot(m, slot); err != nil {
+	for _, slot := range world.SlotNames {
+		if err := createSlot(w, m, slot); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *world) enter(m *machine, i invitation) error {
-	w.members = append(w.members, m)
+func enter(w *world.World, m *world.Machine, i invitation) error {
+	w.Members = append(w.Members, m)
 	secret := i.Invitation
 	args := []string{"join"}
 	if secret == "" { // an older program
 		secret = i.Code
 		args = append(args, "--address", i.Address, "--fingerprint", i.Fingerprint)
 	}
-	if _, err := w.typed(m, secret, args...); err != nil {
-		return fmt.Errorf("%s cannot join: %v", m.name, err)
+	if _, err := w.Typed(m, secret, args...); err != nil {
+		return fmt.Errorf("%s cannot join: %v", m.Name, err)
 	}
-	return w.awaitMember(m)
+	return awaitMember(w, m)
 }
 
 // awaitMember waits until a node has a majority and knows the members.
-func (w *world) awaitMember(m *machine) error {
-	return w.eventually(func() error {
-		var s status
-		if err := m.get("/status", &s); err != nil {
+func awaitMember(w *world.World, m *world.Machine) error {
+	return w.Eventually(func() error {
+		var s world.Status
+		if err := m.Get("/status", &s); err != nil {
 			return err
 		}
-		return w.checkMembers(m, s)
+		return w.CheckMembers(m, s)
 	})
 }
 
-func (w *world) addNode(t target) error {
-	i, err := w.invite(t.node)
+func addNode(w *world.World, t world.Target) error {
+	i, err := invite(w, t.Node)
 	if err != nil {
 		return err
 	}
-	return w.join(t.node, i)
+	return join(w, t.Node, i)
 }
 
 // invite first replaces the owner, if its key was lost with a node.
-func (w *world) invite(name string) (i invitation, err error) {
-	m := w.first()
-	if w.owner != nil {
-		err := w.changeInto(&i, m, "invite.add", "", "nodes", "invite", name)
+func invite(w *world.World, name string) (i invitation, err error) {
+	m := w.First()
+	if w.Owner != nil {
+		err := w.ChangeInto(&i, m, "invite.add", "", "nodes", "invite", name)
 		return i, err
 	}
 
 	var s offlineStatus
-	if err := m.get("/status", &s); err != nil || s.Ceremony != nil {
-		return i, cmp.Or[error](err, refusal("an offline machine invites no node, so it needs no new owner"))
+	if err := m.Get("/status", &s); err != nil || s.Ceremony != nil {
+		return i, cmp.Or[error](err, world.Refusal("an offline machine invites no node, so it needs no new owner"))
 	}
-	if err := w.revokeMachines(); err != nil {
+	if err := revokeMachines(w); err != nil {
 		return i, err
 	}
 
-	w.stopAgents()
-	if _, err := w.change(m, "", "", "identity", "replace-owner", "--yes"); err != nil {
+	w.StopAgents()
+	if _, err := w.Change(m, "", "", "identity", "replace-owner", "--yes"); err != nil {
 		return i, err
 	}
 
-	w.owner = m
-	clear(w.left)                         // they cannot learn from a cluster with another owner that they have left
-	if err := w.eventually(func() error { // no node can join until all are certified, and the owner has changed
+	w.Owner = m
+	clear(w.Left)                         // they cannot learn from a cluster with another owner that they have left
+	if err := w.Eventually(func() error { // no node can join until all are certified, and the owner has changed
 		var b backups
-		if err := m.get("/backups", &b); err != nil || b.Code.Confirmed {
+		if err := m.Get("/backups", &b); err != nil || b.Code.Confirmed {
 			return cmp.Or(err, errors.New("the cluster still has its old owner"))
 		}
-		return w.changeInto(&i, m, "invite.add", "", "nodes", "invite", name)
+		return w.ChangeInto(&i, m, "invite.add", "", "nodes", "invite", name)
 	}); err != nil {
 		return i, fmt.Errorf("the new owner does not certify the nodes: %v", err)
 	}
 
-	return i, w.confirmRecoveryCode(m)
+	return i, confirmRecoveryCode(w, m)
 }
 
 // lose records that machines are gone with their tokens.
-func (w *world) lose(machines ...*machine) {
-	w.doubt(w.keys...)
-	w.nodeLost = true
-	w.faulted = true
+func lose(w *world.World, machines ...*world.Machine) {
+	w.Doubt(w.Keys...)
+	w.NodeLost = true
+	w.Faulted = true
 	for _, m := range slices.Clone(machines) {
-		m.kill()
-		m.agent.kill()
-		if w.program.carries || !slices.ContainsFunc(slotNames, m.shared) {
-			w.left[m.name] = m
+		m.Kill()
+		m.Agent.Kill()
+		if w.Program.Carries || !slices.ContainsFunc(world.SlotNames, m.Shared) {
+			w.Left[m.Name] = m
 		}
-		w.members = slices.DeleteFunc(w.members, func(o *machine) bool { return o == m })
-		if w.owner == m {
-			w.owner = nil
+		w.Members = slices.DeleteFunc(w.Members, func(o *world.Machine) bool { return o == m })
+		if w.Owner == m {
+			w.Owner = nil
 		}
 	}
 }
 
-// other returns a member that is not m.
-func (w *world) other(m *machine) *machine { return w.others(m)[0] }
-
-// giveUp returns the flag that the removal of a node with a shared token needs.
-func (m *machine) giveUp() string {
-	return fmt.Sprint("--give-up=", slices.ContainsFunc(slotNames, m.shared))
-}
-
-func (w *world) removeNode(t target) error {
-	if err := w.checkPreview(t.m); err != nil {
+func removeNode(w *world.World, t world.Target) error {
+	if err := w.CheckPreview(t.M); err != nil {
 		return err
 	}
-	if _, err := w.change(w.other(t.m), "node.remove", "", "nodes", "remove", t.node, t.m.giveUp()); err != nil {
+	if _, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "remove", t.Node, t.M.GiveUp()); err != nil {
 		return err
 	}
-	return w.afterRemoval(t.m)
+	return afterRemoval(w, t.M)
 }
 
 // declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
-func (w *world) declareStolen(t target) error {
-	m := w.other(t.m)
-	if _, err := w.change(m, "node.remove", "", "nodes", "remove", t.node, "--stolen", "--yes", t.m.giveUp()); err != nil {
+func declareStolen(w *world.World, t world.Target) error {
+	m := w.Other(t.M)
+	if _, err := w.Change(m, "node.remove", "", "nodes", "remove", t.Node, "--stolen", "--yes", t.M.GiveUp()); err != nil {
 		return err
 	}
 
-	w.expose()
-	if err := w.afterRemoval(t.m); err != nil {
+	expose(w)
+	if err := afterRemoval(w, t.M); err != nil {
 		return err
 	}
 
-	delete(w.left, t.node)
+	delete(w.Left, t.Node)
 	var thefts []struct {
 		Record string
 		Open   int
 	}
-	if err := m.get("/cluster/stolen", &thefts); err != nil || thefts[0].Open == 0 {
+	if err := m.Get("/cluster/stolen", &thefts); err != nil || thefts[0].Open == 0 {
 		return err
 	}
-	_, err := w.change(m, "", "", "nodes", "stolen", "--settle", thefts[0].Record)
+	_, err := w.Change(m, "", "", "nodes", "stolen", "--settle", thefts[0].Record)
 	return err
 }
 
 // afterRemoval switches a removed machine off, once the others no longer need its vote. A client may know no other node.
-func (w *world) afterRemoval(m *machine) error {
-	running := m.process
-	m.process = nil // so that lose leaves it running
-	defer running.kill()
-	w.lose(m)
-	for _, o := range w.members {
-		if err := w.awaitMember(o); err != nil {
+func afterRemoval(w *world.World, m *world.Machine) error {
+	running := m.Process
+	m.Process = nil // so that lose leaves it running
+	defer running.Kill()
+	lose(w, m)
+	for _, o := range w.Members {
+		if err := awaitMember(w, o); err != nil {
 			return err
 		}
 	}
-	if len(w.members) > 1 {
+	if len(w.Members) > 1 {
 		return nil
 	}
-	return w.revokeMachines()
+	return revokeMachines(w)
 }
 
-func (w *world) replaceNode(t target) error {
-	if t.m.running() { // only a node that is offline can be replaced
-		if err := w.do(step{action: "stop-node", node: t.node, how: "kill"}); err != nil {
+func replaceNode(w *world.World, t world.Target) error {
+	if t.M.Running() { // only a node that is offline can be replaced
+		if err := do(w, world.Step{Action: "stop-node", Node: t.Node, How: "kill"}); err != nil {
 			return err
 		}
 	}
 
-	out, err := w.change(w.other(t.m), "node.remove", "", "nodes", "replace", t.node, "--yes", t.m.giveUp(), "-o", "json")
+	out, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "replace", t.Node, "--yes", t.M.GiveUp(), "-o", "json")
 	if err != nil {
 		return err
 	}
 
 	var i invitation
 	_ = json.Unmarshal([]byte(out), &i) // there is none if the removal needed approval
-	if err := w.afterRemoval(t.m); err != nil {
+	if err := afterRemoval(w, t.M); err != nil {
 		return err
 	}
 	if i.Code == "" {
-		return w.addNode(t)
+		return addNode(w, t)
 	}
-	return w.join(t.node, i)
+	return join(w, t.Node, i)
 }
 
 // forceRecovery loses all other nodes. A node that was stopped continues with what it knew then.
-func (w *world) forceRecovery(t target) error {
-	w.note("All nodes but %s are lost.", t.node)
-	if !t.m.running() {
-		w.rollBack(t.m.missed)
+func forceRecovery(w *world.World, t world.Target) error {
+	w.Note("All nodes but %s are lost.", t.Node)
+	if !t.M.Running() {
+		rollBack(w, t.M.Missed)
 	}
 
-	w.lose(w.others(t.m)...)
-	if !t.m.running() {
-		if err := w.start(t.m); err != nil {
+	lose(w, w.Others(t.M)...)
+	if !t.M.Running() {
+		if err := w.Start(t.M); err != nil {
 			return err
 		}
-		w.mark = auditEntry{}
+		w.Mark = world.AuditEntry{}
 	}
 
 	var remains struct{ Obstacle, Sentence string }
-	if err := w.eventually(func() error {
+	if err := w.Eventually(func() error {
 		remains.Obstacle = ""
-		if err := t.m.get("/cluster/recover", &remains); err != nil || remains.Obstacle == "" {
+		if err := t.M.Get("/cluster/recover", &remains); err != nil || remains.Obstacle == "" {
 			return err
 		}
-		return w.broken(notSettled, "%s cannot be forced to continue: %s", t.node, remains.Obstacle)
+		return w.Broken(world.NotSettled, "%s cannot be forced to continue: %s", t.Node, remains.Obstacle)
 	}); err != nil {
 		return err
 	}
 
-	if _, err := w.typed(t.m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
-		return fmt.Errorf("%s was not forced to continue: %v", t.node, err)
+	if _, err := w.Typed(t.M, remains.Sentence, "cluster", "recover", "--force"); err != nil {
+		return fmt.Errorf("%s was not forced to continue: %v", t.Node, err)
 	}
 
-	w.wentBack = true
-	w.suspend()
-	w.doubtLists()
-	if err := w.awaitMember(t.m); err != nil {
+	w.WentBack = true
+	suspend(w)
+	doubtLists(w)
+	if err := awaitMember(w, t.M); err != nil {
 		return err
 	}
-	return w.renewLocks(t.m)
+	return renewLocks(w, t.M)
 }
 
 // renewLocks follows a forced recovery, which may bring back a recovery code or a card that was replaced. People have only the latest ones,
 // so the backups must not count as good until the code or card is replaced again.
-func (w *world) renewLocks(m *machine) error {
-	oldCode := w.code != w.codes[0]
-	oldCard := w.card != "" && w.card != w.cards[0]
+func renewLocks(w *world.World, m *world.Machine) error {
+	oldCode := w.Code != w.Codes[0]
+	oldCard := w.Card != "" && w.Card != w.Cards[0]
 	if oldCode || oldCard {
-		if err := cmp.Or(w.settle(), w.backUp(m), w.settle()); err != nil && !refused(err) {
+		if err := cmp.Or(w.Settle(), backUp(w, m), w.Settle()); err != nil && !world.Refused(err) {
 			return err
 		}
-		if good, err := w.good(); err != nil || good {
-			return cmp.Or(err, w.broken(earlierLock, "the code was replaced: %t; the card: %t", oldCode, oldCard))
+		if good, err := good(w); err != nil || good {
+			return cmp.Or(err, w.Broken(world.EarlierLock, "the code was replaced: %t; the card: %t", oldCode, oldCard))
 		}
 	}
 
 	if oldCode {
-		if err := w.replaceRecoveryCode(target{m: m}); err != nil {
+		if err := replaceRecoveryCode(w, world.Target{M: m}); err != nil {
 			return err
 		}
 	}
@@ -330,22 +324,22 @@ func (w *world) renewLocks(m *machine) error {
 	if !oldCard {
 		return nil
 	}
-	return w.useCard(m)
+	return useCard(w, m)
 }
 
 // rollBack returns to an earlier record. What other programs have done to tokens since then stays.
-func (w *world) rollBack(earlier *record) {
-	for _, k := range w.keys {
-		if was := earlier.key(k.number); was != nil {
-			was.deleted = was.deleted || k.deleted
-			was.alias = k.alias
-			was.unsure = true
+func rollBack(w *world.World, earlier *world.Record) {
+	for _, k := range w.Keys {
+		if was := earlier.Key(k.Number); was != nil {
+			was.Deleted = was.Deleted || k.Deleted
+			was.Alias = k.Alias
+			was.Unsure = true
 		} else {
-			earlier.keys = append(earlier.keys, &key{number: k.number, slot: k.slot, kind: k.kind, wraps: k.wraps, envelope: k.envelope,
-				stem: k.stem, alias: k.alias, shares: k.shares, public: k.public,
-				fingerprint: k.fingerprint, entry: k.entry, unsure: true})
+			earlier.Keys = append(earlier.Keys, &world.Key{Number: k.Number, Slot: k.Slot, Kind: k.Kind, Wraps: k.Wraps, Envelope: k.Envelope,
+				Stem: k.Stem, Alias: k.Alias, Shares: k.Shares, Public: k.Public,
+				Fingerprint: k.Fingerprint, Entry: k.Entry, Unsure: true})
 		}
 	}
-	w.record, w.drillMissed = earlier, w.drilled
-	w.forgetSubjects()
+	w.Record, w.DrillMissed = earlier, w.Drilled
+	w.ForgetSubjects()
 }

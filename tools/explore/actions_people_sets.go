@@ -3,18 +3,20 @@ package explore
 import (
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // setOf returns the set two-person as the argument of "keyferry policies", for the cluster or for the slot of a target.
-func setOf(t target) policy {
-	if t.how == "slot" {
-		return policy{Act: "two-person", Slot: t.slot}
+func setOf(t world.Target) world.Policy {
+	if t.How == "slot" {
+		return world.Policy{Act: "two-person", Slot: t.Slot}
 	}
-	return policy{Act: "two-person"}
+	return world.Policy{Act: "two-person"}
 }
 
 // policiesOfSet asks the node which policies belong to the set.
-func policiesOfSet(t target) (list []policy, err error) {
+func policiesOfSet(t world.Target) (list []world.Policy, err error) {
 	slot := setOf(t).Slot
 	path := "/policy-sets"
 	if slot != "" {
@@ -22,86 +24,86 @@ func policiesOfSet(t target) (list []policy, err error) {
 	}
 
 	var sets []struct{ Actions []string }
-	if err := t.m.get(path, &sets); err != nil {
+	if err := t.M.Get(path, &sets); err != nil {
 		return nil, err
 	}
 	for _, act := range sets[0].Actions {
-		list = append(list, policy{Act: act, Slot: slot})
+		list = append(list, world.Policy{Act: act, Slot: slot})
 	}
 	return list, nil
 }
 
 // offersSet reports whether the program lists the set of a target. A slot ends with its last token.
-func (w *world) offersSet(t target) bool {
-	return w.program.hasSets && (t.how != "slot" || len(w.seated(t.slot)) > 0)
+func offersSet(w *world.World, t world.Target) bool {
+	return w.Program.HasSets && (t.How != "slot" || len(w.Seated(t.Slot)) > 0)
 }
 
 // hasSet looks for a policy that no other action sets.
-func (w *world) hasSet(t target) bool {
-	return w.policies[policy{Act: "seat.admit", Slot: setOf(t).Slot}]
+func hasSet(w *world.World, t world.Target) bool {
+	return w.Policies[world.Policy{Act: "seat.admit", Slot: setOf(t).Slot}]
 }
 
-func (w *world) adoptSet(t target) error {
+func adoptSet(w *world.World, t world.Target) error {
 	policies, err := policiesOfSet(t)
 	if err != nil {
 		return err
 	}
 
-	if err := w.appoint(t.m, "bert", "security-officer", ""); err != nil {
+	if err := appoint(w, t.M, "bert", "security-officer", ""); err != nil {
 		return err
 	}
-	if t.how == "slot" {
-		for _, name := range team {
-			if err := w.appoint(t.m, name, "crypto-officer", "="+strings.Join(slotNames, ",")); err != nil {
+	if t.How == "slot" {
+		for _, name := range world.Team {
+			if err := appoint(w, t.M, name, "crypto-officer", "="+strings.Join(world.SlotNames, ",")); err != nil {
 				return err
 			}
 		}
 	}
 
-	if _, err := w.change(t.m, "policy.adopt-set", "", append([]string{"policies", "set"}, setOf(t).args()...)...); err != nil {
+	if _, err := w.Change(t.M, "policy.adopt-set", "", append([]string{"policies", "set"}, setOf(t).Args()...)...); err != nil {
 		return err
 	}
 	for _, p := range policies {
-		w.policies[p] = true
+		w.Policies[p] = true
 	}
-	w.policies[policy{Act: "node.remove"}] = true // also with the set of a slot
+	w.Policies[world.Policy{Act: "node.remove"}] = true // also with the set of a slot
 	return nil
 }
 
 // anySlotHasSet asks the node whether a slot has a set of its own in force. The request fails for a slot that does not exist.
-func anySlotHasSet(t target) bool {
-	return slices.ContainsFunc(slotNames, func(slot string) bool {
+func anySlotHasSet(t world.Target) bool {
+	return slices.ContainsFunc(world.SlotNames, func(slot string) bool {
 		var sets []struct {
 			InForce bool `json:"in_force"`
 		}
-		return t.m.get("/slots/"+slot+"/policy-sets", &sets) == nil && sets[0].InForce
+		return t.M.Get("/slots/"+slot+"/policy-sets", &sets) == nil && sets[0].InForce
 	})
 }
 
-func (w *world) leaveSet(t target) error {
+func leaveSet(w *world.World, t world.Target) error {
 	policies, err := policiesOfSet(t)
 	if err != nil {
 		return err
 	}
 
 	var escrow struct{ Keys []struct{} }
-	if err := t.m.get("/escrow", &escrow); err != nil {
+	if err := t.M.Get("/escrow", &escrow); err != nil {
 		return err
 	}
 
-	stays := map[policy]bool{
+	stays := map[world.Policy]bool{
 		{Act: "escrow.recover"}: len(escrow.Keys) > 0, // without it, nobody could recover those keys
 		{Act: "node.remove"}:    anySlotHasSet(t),
 	}
 
-	if _, err := w.change(t.m, "policy.leave-set", "", append([]string{"policies", "remove"}, setOf(t).args()...)...); err != nil {
+	if _, err := w.Change(t.M, "policy.leave-set", "", append([]string{"policies", "remove"}, setOf(t).Args()...)...); err != nil {
 		return err
 	}
 
 	for _, p := range policies {
 		if !stays[p] {
-			delete(w.policies, p)
-			w.weaken(p.Slot, "policy "+p.Act)
+			delete(w.Policies, p)
+			w.Weaken(p.Slot, "policy "+p.Act)
 		}
 	}
 	return nil

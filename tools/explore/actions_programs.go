@@ -5,85 +5,50 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // programActions are what other programs do on the tokens, without telling Keyferry. They create and delete keys also where it cannot see that.
 var programActions = []action{
-	{name: "program-create", weight: 4, takes: anyNode | aSlot | aNumber, hows: []string{plain, plain, plain, fixed, protected, symmetric}, run: (*world).programCreate,
-		when: func(w *world, t target) bool { // SoftHSM protects a key only by replacing it
-			return t.m != nil && t.m.seats[t.slot] != nil && w.fewKeys() && (t.how != protected || !w.inDomain(t.slot))
+	{name: "program-create", weight: 4, takes: anyNode | aSlot | aNumber,
+		hows: []string{p11child.Plain, p11child.Plain, p11child.Plain, p11child.Fixed, p11child.Protected, p11child.Symmetric}, run: programCreate,
+		when: func(w *world.World, t world.Target) bool { // SoftHSM protects a key only by replacing it
+			return t.M != nil && t.M.Seats[t.Slot] != nil && fewKeys(w) && (t.How != p11child.Protected || !w.InDomain(t.Slot))
 		}},
-	{name: "program-rename", weight: 3, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, when: isCurrent, run: (*world).programRename},
-	{name: "program-certify", weight: 3, takes: seatOfKey, hows: profiles, when: isCurrent, run: (*world).programCertify},
+	{name: "program-rename", weight: 3, takes: seatOfKey | aNumber, hows: []string{"label", "id"}, when: isCurrent, run: programRename},
+	{name: "program-certify", weight: 3, takes: seatOfKey, hows: profiles, when: isCurrent, run: programCertify},
 	{name: "program-delete", weight: 4, takes: anyNode | aKey,
-		when: func(_ *world, t target) bool { return t.m != nil && t.m.holds(t.k) && deletable(t.k) },
-		run:  func(w *world, t target) error { return w.programDelete(t.k, t.m) }},
+		when: func(_ *world.World, t world.Target) bool { return t.M != nil && t.M.Holds(t.K) && deletable(t.K) },
+		run:  func(w *world.World, t world.Target) error { return programDelete(w, t.K, t.M) }},
 	{name: "program-delete-everywhere", weight: 3, takes: aKey,
-		when: func(_ *world, t target) bool { return deletable(t.k) },
-		run:  func(w *world, t target) error { return w.programDelete(t.k, w.copies(t.k)...) }},
-	{name: "program-wipe", weight: 1, takes: aSeat, when: wipeable, run: (*world).programWipe},
+		when: func(_ *world.World, t world.Target) bool { return deletable(t.K) },
+		run:  func(w *world.World, t world.Target) error { return programDelete(w, t.K, w.Copies(t.K)...) }},
+	{name: "program-wipe", weight: 1, takes: aSeat, when: wipeable, run: programWipe},
 }
 
 // wipeable reports whether a program can delete everything on a token. delete-domain-key covers the tokens of a key domain.
-func wipeable(w *world, t target) bool {
-	stays := func(k *key) bool { return k.slot == t.slot && t.m.holds(k) && !deletable(k) }
-	return t.m.open(t.slot) && !w.inDomain(t.slot) && w.find(stays) == nil
+func wipeable(w *world.World, t world.Target) bool {
+	stays := func(k *world.Key) bool { return k.Slot == t.Slot && t.M.Holds(k) && !deletable(k) }
+	return t.M.Open(t.Slot) && !w.InDomain(t.Slot) && w.Find(stays) == nil
 }
 
-func deletable(k *key) bool { return k.usable() && k.kind != protected }
+func deletable(k *world.Key) bool { return k.Usable() && k.Kind != p11child.Protected }
 
 func unhex(id string) []byte {
 	b, _ := hex.DecodeString(id) // the explorer has chosen it
 	return b
 }
 
-// describe returns the options of pkcs11-tool that do about the same as a call.
-func (c call) describe() string {
-	id := fmt.Sprintf("--id %x", c.ID)
-	switch c.Do {
-	case create:
-		if c.Private != nil {
-			return "--write-object original.pem --type privkey --label " + c.Label + " " + id + " # and its public key"
-		}
-		if c.Kind == symmetric {
-			return "--keygen --key-type AES:32 --extractable --label " + c.Label + " " + id
-		}
-		kind := map[string]string{plain: " --extractable", protected: " --extractable --undestroyable"}[c.Kind]
-		return "--keypairgen --key-type EC:prime256v1 --label " + c.Label + " " + id + kind
-	case wrap:
-		return "--wrap " + id + " # a new session key"
-	case freeze:
-		return id + " # copy both halves with CKA_MODIFIABLE=false, and delete the originals"
-	case rename:
-		if c.NewID != nil {
-			id += fmt.Sprintf(" --set-id %x", c.NewID)
-		}
-		return id + " # and set the label " + c.Label + ", for each object of the key"
-	case setSubject:
-		return id + fmt.Sprintf(" # set CKA_SUBJECT of the private key to %x", c.Subject)
-	case certify:
-		return "--write-object certificate.der --type cert --label " + c.Label + " " + id + " # and delete the earlier one"
-	case block, unblock:
-		return fmt.Sprintf("# set CKA_DERIVE=%t on the transport key", c.Do == unblock)
-	case wipe:
-		return "--delete-object # each key and certificate"
-	case distrust:
-		return "--delete-object --type secrkey --label " + domainKey
-	case uncertify:
-		return "--delete-object --type cert " + id
-	}
-
-	return "--delete-object --type privkey " + id + " # also pubkey and cert"
-}
-
 // asProgram makes a call on the token of a machine. It is repeated only if it has not begun, as when SoftHSM shows a token that is being written.
-func (w *world) asProgram(m *machine, slot string, c call) (a answer, err error) {
+func asProgram(w *world.World, m *world.Machine, slot string, c p11child.Call) (a p11child.Answer, err error) {
 	c.Token = slot
-	c.Codes = []string{m.seats[slot].code}
-	w.note("%s$ pkcs11-tool --token-label %s --login %s", m.name, slot, c.describe())
+	c.Codes = []string{m.Seats[slot].Code}
+	w.Note("%s$ pkcs11-tool --token-label %s --login %s", m.Name, slot, c.Describe())
 	for range 5 {
-		var answers []answer
-		if answers, err = usePKCS11(commandLimit, softHSM, "SOFTHSM2_CONF="+m.path("softhsm2.conf"), c); err == nil {
+		var answers []p11child.Answer
+		if answers, err = world.UsePKCS11(world.CommandLimit, world.SoftHSM, "SOFTHSM2_CONF="+m.Path("softhsm2.conf"), c); err == nil {
 			return answers[0], nil
 		} else if !strings.Contains(err.Error(), "login to") {
 			break
@@ -92,65 +57,67 @@ func (w *world) asProgram(m *machine, slot string, c call) (a answer, err error)
 	return a, err
 }
 
-func creation(k *key) call { return call{Do: create, ID: unhex(k.id), Label: k.label, Kind: k.kind} }
+func creation(k *world.Key) p11child.Call {
+	return p11child.Call{Do: p11child.Create, ID: unhex(k.ID), Label: k.Label, Kind: k.Kind}
+}
 
-func renaming(from, to entry) call {
-	c := call{Do: rename, ID: unhex(from.id), Label: to.label}
-	if to.id != from.id {
-		c.NewID = unhex(to.id)
+func renaming(from, to world.Entry) p11child.Call {
+	c := p11child.Call{Do: p11child.Rename, ID: unhex(from.ID), Label: to.Label}
+	if to.ID != from.ID {
+		c.NewID = unhex(to.ID)
 	}
 	return c
 }
 
 // addCreated records the key that a call has created.
-func (w *world) addCreated(k *key, a answer) error {
+func addCreated(w *world.World, k *world.Key, a p11child.Answer) error {
 	if len(a.Keys) != 1 || a.Keys[0].Public == nil {
-		return fmt.Errorf("after the creation of %s, %d keys have its ID", k.label, len(a.Keys))
+		return fmt.Errorf("after the creation of %s, %d keys have its ID", k.Label, len(a.Keys))
 	}
-	w.add(k, a.Keys[0].Public)
+	add(w, k, a.Keys[0].Public)
 	return nil
 }
 
-func (w *world) programCreate(t target) error {
-	k := newKey(t, t.how)
-	a, err := w.asProgram(t.m, t.slot, creation(k))
+func programCreate(w *world.World, t world.Target) error {
+	k := newKey(t, t.How)
+	a, err := asProgram(w, t.M, t.Slot, creation(k))
 	if err != nil {
 		return err
 	}
-	return w.addCreated(k, a)
+	return addCreated(w, k, a)
 }
 
-func (w *world) programRename(t target) error {
-	from := t.k.entry
-	t.k.entry = renamed(t)
-	_, err := w.asProgram(t.m, t.slot, renaming(from, t.k.entry))
+func programRename(w *world.World, t world.Target) error {
+	from := t.K.Entry
+	t.K.Entry = renamed(t)
+	_, err := asProgram(w, t.M, t.Slot, renaming(from, t.K.Entry))
 	return err
 }
 
-func (w *world) programCertify(t target) error {
-	der, err := w.issue(t.k, t.k.public, t.how)
+func programCertify(w *world.World, t world.Target) error {
+	der, err := issue(w, t.K, t.K.Public, t.How)
 	if err != nil {
 		return err
 	}
-	t.k.certs = digest(der)
-	if t.how != "server" { // no policy can keep a program from making it a CA key
-		delete(w.lists, t.key)
+	t.K.Certs = world.Digest(der)
+	if t.How != "server" { // no policy can keep a program from making it a CA key
+		delete(w.Lists, t.Key)
 	}
-	_, err = w.asProgram(t.m, t.slot, call{Do: certify, ID: unhex(t.k.id), Label: t.k.label, Certificate: der})
+	_, err = asProgram(w, t.M, t.Slot, p11child.Call{Do: p11child.Certify, ID: unhex(t.K.ID), Label: t.K.Label, Certificate: der})
 	return err
 }
 
-func (w *world) programDelete(k *key, on ...*machine) error {
-	w.doubt(k)
-	k.deleted = true
-	w.alarmed = w.alarmed || w.slots[k.slot].follows // a token may seem to have lost most of its keys
+func programDelete(w *world.World, k *world.Key, on ...*world.Machine) error {
+	w.Doubt(k)
+	k.Deleted = true
+	w.Alarmed = w.Alarmed || w.Slots[k.Slot].Follows // a token may seem to have lost most of its keys
 	for _, m := range slices.Clone(on) {
-		t, err := w.read(m, k.slot)
+		t, err := w.Read(m, k.Slot)
 		if err != nil {
 			return err
 		}
-		if t.has(k) {
-			if _, err := w.asProgram(m, k.slot, call{Do: destroy, ID: unhex(t[k.fingerprint].id)}); err != nil {
+		if t.Has(k) {
+			if _, err := asProgram(w, m, k.Slot, p11child.Call{Do: p11child.Destroy, ID: unhex(t[k.Fingerprint].ID)}); err != nil {
 				return err
 			}
 		}
@@ -160,18 +127,18 @@ func (w *world) programDelete(k *key, on ...*machine) error {
 }
 
 // programWipe empties a token, as the initialization of a device does that keeps its serial number.
-func (w *world) programWipe(t target) error {
-	for _, k := range w.keys {
-		if k.slot == t.slot && t.m.holds(k) {
-			w.doubt(k)
-			k.deleted = true
-			if r, _ := w.last.row(k); r.Nodes[t.m.name] == "present" && k.expected() {
-				w.wiped = place{t.m.name, t.slot}
+func programWipe(w *world.World, t world.Target) error {
+	for _, k := range w.Keys {
+		if k.Slot == t.Slot && t.M.Holds(k) {
+			w.Doubt(k)
+			k.Deleted = true
+			if r, _ := w.Last.Row(k); r.Nodes[t.M.Name] == "present" && k.Expected() {
+				w.Wiped = world.Place{Node: t.M.Name, Slot: t.Slot}
 			}
 		}
 	}
-	w.alarmed = true
+	w.Alarmed = true
 
-	_, err := w.asProgram(t.m, t.slot, call{Do: wipe})
+	_, err := asProgram(w, t.M, t.Slot, p11child.Call{Do: p11child.Wipe})
 	return err
 }

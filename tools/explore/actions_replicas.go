@@ -3,52 +3,49 @@ package explore
 import (
 	"path/filepath"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // replicaActions make the server a client for replicas. It then takes part in all actions of clients.
 var replicaActions = []action{
-	{name: "grant-replicas", weight: 3, takes: aSeat, run: (*world).grantReplicas,
-		when: func(w *world, t target) bool { _, exists := w.clients[server]; return !exists }},
-	{name: "replace-credential", weight: 8, takes: aNode | aKey, run: (*world).replaceCredential,
-		when: func(w *world, t target) bool { // a node that has missed two replacements would not know the file
-			c := w.clients[server]
-			return w.hasReplicas() && c.inForce() && c.request == "" && c.uses == "ca,other" && c.names(t.k) && clientSees(w, t) &&
-				!c.credential.agent.replaced && c.credential.agent.knows(w.members)
+	{name: "grant-replicas", weight: 3, takes: aSeat, run: grantReplicas,
+		when: func(w *world.World, t world.Target) bool { _, exists := w.Clients[world.Server]; return !exists }},
+	{name: "replace-credential", weight: 8, takes: aNode | aKey, run: replaceCredential,
+		when: func(w *world.World, t world.Target) bool { // a node that has missed two replacements would not know the file
+			c := w.Clients[world.Server]
+			return w.HasReplicas() && c.InForce() && c.Request == "" && c.Uses == "ca,other" && c.Names(t.K) && world.ClientSees(w, t) &&
+				!c.Credential.Agent.Replaced && c.Credential.Agent.Knows(w.Members)
 		}},
 }
 
-func (w *world) hasReplicas() bool {
-	c := w.clients[server].credential
-	return c != nil && c.agent.file != ""
-}
-
-func (w *world) grantReplicas(t target) error {
-	return w.grant(t.m, server, terms{slot: t.slot, uses: "ca,other", replicas: true})
+func grantReplicas(w *world.World, t world.Target) error {
+	return grant(w, t.M, world.Server, world.Terms{Slot: t.Slot, Uses: "ca,other", Replicas: true})
 }
 
 // replaceCredential: the copy that runs keeps signing, and so does one that starts with the new file.
-func (w *world) replaceCredential(t target) error {
-	printed, err := w.change(t.m, "", "", "clients", "new-code", server)
+func replaceCredential(w *world.World, t world.Target) error {
+	printed, err := w.Change(t.M, "", "", "clients", "new-code", world.Server)
 	if err != nil {
 		return err
 	}
 
-	a := w.clients[server].credential.agent
-	if _, err := w.redeem(server, secret.FindString(printed), "credential", "replace", a.file); err != nil {
+	a := w.Clients[world.Server].Credential.Agent
+	if _, err := w.Redeem(world.Server, world.Secret.FindString(printed), "credential", "replace", a.File); err != nil {
 		return err
 	}
 
-	a.replaced = true
-	a.nodes = slices.Clone(w.members)
-	t.client = server
-	if err := w.clientSign(t); err != nil {
+	a.Replaced = true
+	a.Nodes = slices.Clone(w.Members)
+	t.Client = world.Server
+	if err := clientSign(w, t); err != nil {
 		return err
 	}
 
-	w.note("%s$ keyferry-client agent --credential %s", server, filepath.Base(a.file))
-	a.kill()
-	if err := w.runAgent(a, filepath.Dir(a.file)+"-next"); err != nil {
+	w.Note("%s$ keyferry-client agent --credential %s", world.Server, filepath.Base(a.File))
+	a.Kill()
+	if err := w.RunAgent(a, filepath.Dir(a.File)+"-next"); err != nil {
 		return err
 	}
-	return w.clientSign(t)
+	return clientSign(w, t)
 }

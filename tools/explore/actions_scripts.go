@@ -5,15 +5,18 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-var notRepeatable = kind{"a command with --if-not-exists fails beside its own copies, or not exactly one of them reports a change", false}
+var notRepeatable = world.Kind{Name: "a command with --if-not-exists fails beside its own copies, or not exactly one of them reports a change"}
 
 // scriptActions are what a playbook does on all nodes at once.
 var scriptActions = []action{
-	{name: "ensure-key", weight: 2, takes: aSlot | aNumber, run: (*world).ensureKey,
-		when: func(w *world, t target) bool {
-			return w.program.ensures && w.fewKeys() && w.allRunning() && w.allOpen(t.slot) && w.slots[t.slot].sync == "automatic" && !w.hasPolicies()
+	{name: "ensure-key", weight: 2, takes: aSlot | aNumber, run: ensureKey,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.Ensures && fewKeys(w) && w.AllRunning() && allOpen(w, t.Slot) && w.Slots[t.Slot].Sync == "automatic" && !w.HasPolicies()
 		}},
 }
 
@@ -24,33 +27,33 @@ type ensured struct {
 }
 
 // ensureKey creates one key on all nodes at once.
-func (w *world) ensureKey(t target) error {
-	k := newKey(t, plain)
-	k.use = "ca"
-	machines := w.seated(t.slot)
+func ensureKey(w *world.World, t world.Target) error {
+	k := newKey(t, p11child.Plain)
+	k.Use = "ca"
+	machines := w.Seated(t.Slot)
 	results := make([]ensured, len(machines))
 	failures := make([]error, len(machines))
 
-	w.turn = new(sync.Mutex)
+	w.Turn = new(sync.Mutex)
 	var runs sync.WaitGroup
 	for i, m := range machines {
 		runs.Go(func() {
-			w.turn.Lock()
-			defer w.turn.Unlock()
-			out, err := w.typed(m, "", "keys", "create", t.slot, "--label", k.label, "--id", k.id, "--if-not-exists", "-o", "json")
+			w.Turn.Lock()
+			defer w.Turn.Unlock()
+			out, err := w.Typed(m, "", "keys", "create", t.Slot, "--label", k.Label, "--id", k.ID, "--if-not-exists", "-o", "json")
 			failures[i] = cmp.Or(err, json.Unmarshal([]byte(out), &results[i]))
 		})
 	}
 	runs.Wait()
-	w.turn = nil
+	w.Turn = nil
 
 	creator := slices.IndexFunc(results, func(r ensured) bool { return r.Changed })
 	err := cmp.Or(failures...)
-	if err != nil && (creator < 0 || !refused(err)) {
+	if err != nil && (creator < 0 || !world.Refused(err)) {
 		return err
 	}
 	if err != nil || creator < 0 || slices.ContainsFunc(results[creator+1:], func(r ensured) bool { return r.Changed }) {
-		return w.broken(notRepeatable, "%s: %+v, %v", k.label, results, err)
+		return w.Broken(notRepeatable, "%s: %+v, %v", k.Label, results, err)
 	}
-	return w.awaitNewKey(machines[creator], k, results[creator].Result.Fingerprint)
+	return awaitNewKey(w, machines[creator], k, results[creator].Result.Fingerprint)
 }

@@ -4,104 +4,107 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 var slotActions = []action{
 	{name: "close-slot", weight: 5, takes: aSeat, ops: "DeactivateSlot", when: closable,
-		run: func(w *world, t target) error { return w.closeSlot(t.m, t.slot) }},
-	{name: "close-slot-everywhere", weight: 4, takes: aSlot, hows: []string{"backup", "at-once"}, ops: "DeactivateSlot", run: (*world).closeEverywhere,
-		when: func(w *world, t target) bool {
-			return slices.ContainsFunc(w.members, func(m *machine) bool { return closable(w, target{step: t.step, m: m}) })
+		run: func(w *world.World, t world.Target) error { return closeSlot(w, t.M, t.Slot) }},
+	{name: "close-slot-everywhere", weight: 4, takes: aSlot, hows: []string{"backup", "at-once"}, ops: "DeactivateSlot", run: closeEverywhere,
+		when: func(w *world.World, t world.Target) bool {
+			return slices.ContainsFunc(w.Members, func(m *world.Machine) bool { return closable(w, world.Target{Step: t.Step, M: m}) })
 		}},
-	{name: "open-slot", weight: 8, takes: aSeat, ops: "ActivateSlot", run: (*world).openSlot,
-		when: func(_ *world, t target) bool { return t.m.seats[t.slot] != nil && !t.m.open(t.slot) }},
-	{name: "test-slot", weight: 2, takes: aSeat, ops: "TestSlot", when: func(_ *world, t target) bool { return t.m.open(t.slot) },
-		run: func(w *world, t target) error {
-			_, err := w.run(t.m, "", "slots", "test", t.slot)
+	{name: "open-slot", weight: 8, takes: aSeat, ops: "ActivateSlot", run: openSlot,
+		when: func(_ *world.World, t world.Target) bool { return t.M.Seats[t.Slot] != nil && !t.M.Open(t.Slot) }},
+	{name: "test-slot", weight: 2, takes: aSeat, ops: "TestSlot", when: func(_ *world.World, t world.Target) bool { return t.M.Open(t.Slot) },
+		run: func(w *world.World, t world.Target) error {
+			_, err := w.Run(t.M, "", "slots", "test", t.Slot)
 			return err
 		}},
-	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: (*world).changeMode,
-		when: func(_ *world, t target) bool {
-			return t.m.open(t.slot) && !t.m.shared(t.slot) && t.m.seats[t.slot].mode != t.how && (t.how != "kept" || t.m.seats[t.slot].mode == "manual")
+	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: changeMode,
+		when: func(_ *world.World, t world.Target) bool {
+			return t.M.Open(t.Slot) && !t.M.Shared(t.Slot) && t.M.Seats[t.Slot].Mode != t.How && (t.How != "kept" || t.M.Seats[t.Slot].Mode == "manual")
 		}},
-	{name: "change-code", weight: 2, takes: aSeat, ops: "ChangeCode RotateCode", run: (*world).changeCode,
-		when: func(_ *world, t target) bool {
-			return t.m.open(t.slot) && t.m.seats[t.slot].mode != "kept" && !t.m.shared(t.slot)
+	{name: "change-code", weight: 2, takes: aSeat, ops: "ChangeCode RotateCode", run: changeCode,
+		when: func(_ *world.World, t world.Target) bool {
+			return t.M.Open(t.Slot) && t.M.Seats[t.Slot].Mode != "kept" && !t.M.Shared(t.Slot)
 		}},
-	{name: "set-sync", weight: 3, takes: aSeat, hows: []string{"automatic", "automatic", "approval", "manual"}, ops: "SetSyncPolicy", run: (*world).setSync,
-		when: func(w *world, t target) bool { return w.slots[t.slot].sync != t.how }},
-	{name: "set-deletions", weight: 3, takes: aSeat, hows: []string{"5s", "stay"}, ops: "SetSyncPolicy", run: (*world).setDeletions,
-		when: func(w *world, t target) bool {
-			return w.slots[t.slot].sync != "manual" && w.slots[t.slot].follows == (t.how == "stay")
+	{name: "set-sync", weight: 3, takes: aSeat, hows: []string{"automatic", "automatic", "approval", "manual"}, ops: "SetSyncPolicy", run: setSync,
+		when: func(w *world.World, t world.Target) bool { return w.Slots[t.Slot].Sync != t.How }},
+	{name: "set-deletions", weight: 3, takes: aSeat, hows: []string{"5s", "stay"}, ops: "SetSyncPolicy", run: setDeletions,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Slots[t.Slot].Sync != "manual" && w.Slots[t.Slot].Follows == (t.How == "stay")
 		}},
-	{name: "set-uses", weight: 2, takes: aSeat, hows: []string{"new-ca", "all"}, ops: "SetSlotUses", run: (*world).setUses,
-		when: func(w *world, t target) bool { return w.slots[t.slot].limited == (t.how == "all") }},
-	{name: "set-accounts", weight: 2, takes: aSeat, hows: []string{"anna", "all"}, run: (*world).setAccounts,
-		when: func(w *world, t target) bool { return w.slots[t.slot].selected == (t.how == "all") }},
-	{name: "seal-slot", weight: 1, takes: aSeat, hows: []string{"backup", "backup", "at-once"}, run: (*world).sealSlot,
-		when: func(w *world, t target) bool { return !w.slots[t.slot].seals }},
-	{name: "remove-slot", weight: 2, takes: aSeat, ops: "RemoveSlot", run: (*world).removeSlot,
-		when: func(w *world, t target) bool { return t.m.seats[t.slot] != nil && len(w.seatedSlots()) > 1 }},
-	{name: "add-slot", weight: 8, takes: aSeat, hows: []string{"", "new"}, ops: "CreateSlot", run: (*world).addSlot,
-		when: func(_ *world, t target) bool { return t.m.seats[t.slot] == nil }},
+	{name: "set-uses", weight: 2, takes: aSeat, hows: []string{"new-ca", "all"}, ops: "SetSlotUses", run: setUses,
+		when: func(w *world.World, t world.Target) bool { return w.Slots[t.Slot].Limited == (t.How == "all") }},
+	{name: "set-accounts", weight: 2, takes: aSeat, hows: []string{"anna", "all"}, run: setAccounts,
+		when: func(w *world.World, t world.Target) bool { return w.Slots[t.Slot].Selected == (t.How == "all") }},
+	{name: "seal-slot", weight: 1, takes: aSeat, hows: []string{"backup", "backup", "at-once"}, run: sealSlot,
+		when: func(w *world.World, t world.Target) bool { return !w.Slots[t.Slot].Seals }},
+	{name: "remove-slot", weight: 2, takes: aSeat, ops: "RemoveSlot", run: removeSlot,
+		when: func(w *world.World, t world.Target) bool { return t.M.Seats[t.Slot] != nil && len(w.SeatedSlots()) > 1 }},
+	{name: "add-slot", weight: 8, takes: aSeat, hows: []string{"", "new"}, ops: "CreateSlot", run: addSlot,
+		when: func(_ *world.World, t world.Target) bool { return t.M.Seats[t.Slot] == nil }},
 }
 
-func closable(_ *world, t target) bool {
-	return t.m.open(t.slot) && (t.m.seats[t.slot].mode == "manual" || t.m.shared(t.slot))
+func closable(_ *world.World, t world.Target) bool {
+	return t.M.Open(t.Slot) && (t.M.Seats[t.Slot].Mode == "manual" || t.M.Shared(t.Slot))
 }
 
 // createSlot creates a new token. People have the code of the first slot, and the node has that of the second, unless a policy
 // allows only manual mode.
-func (w *world) createSlot(m *machine, slot string) error {
-	err := w.createInMode(m, slot, slot != slotNames[0])
-	if refused(err) && strings.Contains(err.Error(), "in manual mode, then request") {
-		err = w.createInMode(m, slot, false)
+func createSlot(w *world.World, m *world.Machine, slot string) error {
+	err := createInMode(w, m, slot, slot != world.SlotNames[0])
+	if world.Refused(err) && strings.Contains(err.Error(), "in manual mode, then request") {
+		err = createInMode(w, m, slot, false)
 	}
 	if err != nil {
 		return err
 	}
 
-	m.seats[slot] = &seat{code: slotCode}
-	return w.admit(m, slot)
+	m.Seats[slot] = &world.Seat{Code: world.SlotCode}
+	return admit(w, m, slot)
 }
 
-func (w *world) createInMode(m *machine, slot string, generated bool) error {
-	input := slotCode
+func createInMode(w *world.World, m *world.Machine, slot string, generated bool) error {
+	input := world.SlotCode
 	flags := []string{"--mode", "manual"}
 	if generated {
 		input = ""
 		flags = []string{"--mode", "generated", "--open-alone"}
 	}
 
-	if w.inDomain(slot) {
+	if w.InDomain(slot) {
 		flags = append(flags, "--domain")
-		if w.program.presets { // histories put keys of all kinds there
+		if w.Program.Presets { // histories put keys of all kinds there
 			flags = append(flags, "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
 		}
 	}
 
-	_, err := w.change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)
+	_, err := w.Change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)
 	return err
 }
 
-func (w *world) closeSlot(m *machine, slot string, flags ...string) error {
-	_, err := w.change(m, "slot.deactivate", "", append([]string{"slots", "deactivate", slot}, flags...)...)
+func closeSlot(w *world.World, m *world.Machine, slot string, flags ...string) error {
+	_, err := w.Change(m, "slot.deactivate", "", append([]string{"slots", "deactivate", slot}, flags...)...)
 	if err == nil {
-		m.seats[slot].closed = true
-		w.closed[slot] = true
+		m.Seats[slot].Closed = true
+		w.Closed[slot] = true
 	}
 	return err
 }
 
-func (w *world) closeEverywhere(t target) error {
+func closeEverywhere(w *world.World, t world.Target) error {
 	flag := "--backup=false"
-	if t.how == "backup" {
+	if t.How == "backup" {
 		flag = "--backup"
 	}
-	for _, member := range w.members {
-		t.m = member
+	for _, member := range w.Members {
+		t.M = member
 		if closable(w, t) {
-			if err := w.closeSlot(t.m, t.slot, flag); err != nil {
+			if err := closeSlot(w, t.M, t.Slot, flag); err != nil {
 				return err
 			}
 		}
@@ -109,179 +112,179 @@ func (w *world) closeEverywhere(t target) error {
 	return nil
 }
 
-func (w *world) openSlot(t target) error {
-	s := t.m.seats[t.slot]
-	if t.m.shared(t.slot) {
-		if err := w.contribute(t.slot, "shared", t.m); err != nil {
+func openSlot(w *world.World, t world.Target) error {
+	s := t.M.Seats[t.Slot]
+	if t.M.Shared(t.Slot) {
+		if err := contribute(w, t.Slot, "shared", t.M); err != nil {
 			return err
 		}
-	} else if _, err := w.change(t.m, "slot.activate", s.code, "slots", "activate", t.slot); err != nil {
+	} else if _, err := w.Change(t.M, "slot.activate", s.Code, "slots", "activate", t.Slot); err != nil {
 		return err
 	}
-	s.closed = false
-	return w.joinDomain(t.m, t.slot)
+	s.Closed = false
+	return joinDomain(w, t.M, t.Slot)
 }
 
-func (w *world) changeMode(t target) error {
-	s := t.m.seats[t.slot]
-	input := s.code
-	if s.mode == "generated" {
-		input = slotCode
+func changeMode(w *world.World, t world.Target) error {
+	s := t.M.Seats[t.Slot]
+	input := s.Code
+	if s.Mode == "generated" {
+		input = world.SlotCode
 	}
-	_, err := w.change(t.m, "slot.set-mode", input, "slots", "mode", t.slot, t.how)
+	_, err := w.Change(t.M, "slot.set-mode", input, "slots", "mode", t.Slot, t.How)
 	if err == nil {
-		s.mode = t.how
+		s.Mode = t.How
 	}
 	return err
 }
 
-func (w *world) changeCode(t target) (err error) {
-	switch s := t.m.seats[t.slot]; {
-	case s.mode == "generated":
-		_, err = w.change(t.m, "slot.rotate", "", "slots", "rotate-code", t.slot)
-	case s.code == slotCode:
-		_, err = w.change(t.m, "slot.change-code", slotCode+"\n"+otherCode, "slots", "change-code", t.slot)
+func changeCode(w *world.World, t world.Target) (err error) {
+	switch s := t.M.Seats[t.Slot]; {
+	case s.Mode == "generated":
+		_, err = w.Change(t.M, "slot.rotate", "", "slots", "rotate-code", t.Slot)
+	case s.Code == world.SlotCode:
+		_, err = w.Change(t.M, "slot.change-code", world.SlotCode+"\n"+world.OtherCode, "slots", "change-code", t.Slot)
 	default:
-		_, err = w.change(t.m, "slot.change-code", s.code+"\n"+slotCode, "slots", "change-code", t.slot)
+		_, err = w.Change(t.M, "slot.change-code", s.Code+"\n"+world.SlotCode, "slots", "change-code", t.Slot)
 	}
 	return err
 }
 
 // setSlot runs a command that changes the settings of a slot to s.
-func (w *world) setSlot(t target, s slotSettings, act, command string, flags ...string) error {
-	was := w.slots[t.slot]
-	if _, err := w.change(t.m, act, "", append([]string{"slots", command, t.slot}, flags...)...); err != nil {
+func setSlot(w *world.World, t world.Target, s world.SlotSettings, act, command string, flags ...string) error {
+	was := w.Slots[t.Slot]
+	if _, err := w.Change(t.M, act, "", append([]string{"slots", command, t.Slot}, flags...)...); err != nil {
 		return err
 	}
-	w.slots[t.slot] = s
+	w.Slots[t.Slot] = s
 	for protection, ends := range map[string]bool{
-		"isolation": was.isolated && !s.isolated, "accounts": was.selected && !s.selected, "purposes": was.limited && !s.limited,
+		"isolation": was.Isolated && !s.Isolated, "accounts": was.Selected && !s.Selected, "purposes": was.Limited && !s.Limited,
 	} {
 		if ends {
-			w.weaken(t.slot, protection)
+			w.Weaken(t.Slot, protection)
 		}
 	}
 	return nil
 }
 
-func (w *world) setAccounts(t target) error {
-	s := w.slots[t.slot]
-	s.selected = t.how != "all"
-	w.lists = nil
-	return w.setSlot(t, s, "slot.partition", "purposes", "--accounts", t.how)
+func setAccounts(w *world.World, t world.Target) error {
+	s := w.Slots[t.Slot]
+	s.Selected = t.How != "all"
+	w.Lists = nil
+	return setSlot(w, t, s, "slot.partition", "purposes", "--accounts", t.How)
 }
 
-func (w *world) sealSlot(t target) error {
-	s := w.slots[t.slot]
+func sealSlot(w *world.World, t world.Target) error {
+	s := w.Slots[t.Slot]
 	flags := []string{"--non-extractable"}
-	s.seals = true
-	if t.how == "backup" {
+	s.Seals = true
+	if t.How == "backup" {
 		flags = append(flags, "--backup-first")
 	}
-	if err := w.setSlot(t, s, "slot.sync", "sync", flags...); err != nil {
+	if err := setSlot(w, t, s, "slot.sync", "sync", flags...); err != nil {
 		return err
 	}
 
-	log := w.reviews
-	log.sealOrders[t.slot] = log.sealOrders[t.slot] || log.recent.orderSealing()
-	log.unsavedOK[t.slot] = log.unsavedOK[t.slot] || t.how != "backup"
+	log := w.Reviews
+	log.SealOrders[t.Slot] = log.SealOrders[t.Slot] || log.Recent.OrderSealing()
+	log.UnsavedOK[t.Slot] = log.UnsavedOK[t.Slot] || t.How != "backup"
 	return nil
 }
 
-func (w *world) setSync(t target) error {
-	s := w.slots[t.slot]
-	flags := []string{"--sync", t.how}
-	if s.sync = t.how; s.follows && s.sync == "manual" {
-		s.follows = false
+func setSync(w *world.World, t world.Target) error {
+	s := w.Slots[t.Slot]
+	flags := []string{"--sync", t.How}
+	if s.Sync = t.How; s.Follows && s.Sync == "manual" {
+		s.Follows = false
 		flags = append(flags, "--deletions", "stay")
 	}
-	return w.setSlot(t, s, "slot.sync", "sync", flags...)
+	return setSlot(w, t, s, "slot.sync", "sync", flags...)
 }
 
-func (w *world) setDeletions(t target) error {
-	s := w.slots[t.slot]
-	s.follows = t.how != "stay"
-	w.alarmed = w.alarmed || w.find(func(k *key) bool { return k.deleted }) != nil // a closed token may turn out to have lost most of its keys
-	return w.setSlot(t, s, "slot.sync", "sync", "--deletions", t.how)
+func setDeletions(w *world.World, t world.Target) error {
+	s := w.Slots[t.Slot]
+	s.Follows = t.How != "stay"
+	w.Alarmed = w.Alarmed || w.Find(func(k *world.Key) bool { return k.Deleted }) != nil // a closed token may turn out to have lost most of its keys
+	return setSlot(w, t, s, "slot.sync", "sync", "--deletions", t.How)
 }
 
-func (w *world) setUses(t target) error {
-	s := w.slots[t.slot]
-	uses := t.how
-	if s.limited = t.how != "all"; !s.limited {
-		uses = strings.Join(allUses, ",")
+func setUses(w *world.World, t world.Target) error {
+	s := w.Slots[t.Slot]
+	uses := t.How
+	if s.Limited = t.How != "all"; !s.Limited {
+		uses = strings.Join(world.AllUses, ",")
 	}
-	if w.find(func(k *key) bool { return k.kind == master && k.slot == t.slot }) != nil {
+	if w.Find(func(k *world.Key) bool { return k.Kind == p11child.Master && k.Slot == t.Slot }) != nil {
 		uses += ",escrow"
 	}
-	w.lists = nil // the slot's clients get back what they were granted, under the policy for this act
-	return w.setSlot(t, s, "slot.partition", "purposes", "--allow", uses)
+	w.Lists = nil // the slot's clients get back what they were granted, under the policy for this act
+	return setSlot(w, t, s, "slot.partition", "purposes", "--allow", uses)
 }
 
-func (w *world) removeSlot(t target) error {
-	w.doubt(w.keys...)
-	if _, err := w.change(t.m, "seat.remove", "", "slots", "remove", t.slot, "--yes"); err != nil {
+func removeSlot(w *world.World, t world.Target) error {
+	w.Doubt(w.Keys...)
+	if _, err := w.Change(t.M, "seat.remove", "", "slots", "remove", t.Slot, "--yes"); err != nil {
 		return err
 	}
 
-	for _, k := range w.keys {
-		if k.slot == t.slot && k.expected() && w.listedOnlyOn(t.m, k) {
-			k.end = byPerson
+	for _, k := range w.Keys {
+		if k.Slot == t.Slot && k.Expected() && w.ListedOnlyOn(t.M, k) {
+			k.End = world.ByPerson
 		}
 	}
 
-	s := t.m.seats[t.slot]
-	delete(t.m.seats, t.slot)
-	w.faulted = true // --yes accepts whatever is lost
-	if s.failed {
-		return os.RemoveAll(findToken(t.m.path("failed"), t.slot))
+	s := t.M.Seats[t.Slot]
+	delete(t.M.Seats, t.Slot)
+	w.Faulted = true // --yes accepts whatever is lost
+	if s.Failed {
+		return os.RemoveAll(findToken(t.M.Path("failed"), t.Slot))
 	}
-	t.m.removed[t.slot] = s
+	t.M.Removed[t.Slot] = s
 	return nil
 }
 
 // addSlot takes back the token that has left the slot, or creates one.
-func (w *world) addSlot(t target) error {
-	s := t.m.removed[t.slot]
-	if s != nil && (t.how == "new" || s.mode == "shared") { // nobody can open a shared token that has left
-		if err := w.deleteToken(t.m, t.slot); err != nil {
+func addSlot(w *world.World, t world.Target) error {
+	s := t.M.Removed[t.Slot]
+	if s != nil && (t.How == "new" || s.Mode == "shared") { // nobody can open a shared token that has left
+		if err := deleteToken(w, t.M, t.Slot); err != nil {
 			return err
 		}
 		s = nil
 	}
 
 	if s == nil {
-		return w.createSlot(t.m, t.slot)
+		return createSlot(w, t.M, t.Slot)
 	}
 
 	input := ""
-	args := []string{"slots", "create", t.slot, "--send-keys"}
-	if s.mode != "generated" {
-		input = s.code
-		args = append(args, "--serial", s.serial)
+	args := []string{"slots", "create", t.Slot, "--send-keys"}
+	if s.Mode != "generated" {
+		input = s.Code
+		args = append(args, "--serial", s.Serial)
 	}
-	if _, err := w.change(t.m, "slot.create", input, args...); err != nil {
+	if _, err := w.Change(t.M, "slot.create", input, args...); err != nil {
 		return err
 	}
-	if s.mode == "kept" {
-		s.mode = "manual"
+	if s.Mode == "kept" {
+		s.Mode = "manual"
 	}
 
-	s.closed, t.m.seats[t.slot] = false, s
-	delete(t.m.removed, t.slot)
-	return w.tokenReturned(t.m, t.slot)
+	s.Closed, t.M.Seats[t.Slot] = false, s
+	delete(t.M.Removed, t.Slot)
+	return tokenReturned(w, t.M, t.Slot)
 }
 
 // deleteToken frees the label of a token that has left its slot. SoftHSM notices that only at a start.
-func (w *world) deleteToken(m *machine, slot string) error {
-	m.kill()
-	w.note("%s$ softhsm2-util --delete-token --token %s", m.name, slot)
-	if err := os.RemoveAll(findToken(m.path("tokens"), slot)); err != nil {
+func deleteToken(w *world.World, m *world.Machine, slot string) error {
+	m.Kill()
+	w.Note("%s$ softhsm2-util --delete-token --token %s", m.Name, slot)
+	if err := os.RemoveAll(findToken(m.Path("tokens"), slot)); err != nil {
 		return err
 	}
-	delete(m.removed, slot)
-	if err := w.start(m); err != nil {
+	delete(m.Removed, slot)
+	if err := w.Start(m); err != nil {
 		return err
 	}
-	return w.awaitMember(m)
+	return awaitMember(w, m)
 }

@@ -11,19 +11,9 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
-
-// A snapshot is what the machines and the record were at one time. Each machine has its files in the directory "snapshot".
-type snapshot struct {
-	*record
-	members []*machine
-	owner   *machine
-	seats   map[place]seat
-	peers   map[*machine]string
-	working []*credential
-
-	listsChanged bool // a person has done something with a revocation list since
-}
 
 // disk names what a snapshot of a machine has.
 var disk = []string{"data", "tokens"}
@@ -39,19 +29,19 @@ func copyDisk(from, to string, parts []string) error {
 
 // takeSnapshots copies the running machines while all daemons are paused, as a hypervisor does for a group. If one snapshot had a
 // later entry, its node would rightly stop after a rollback: rollBackMajority explores that.
-func (w *world) takeSnapshots(target) (err error) {
-	w.note("Each machine gets a snapshot.")
-	w.snapshot = w.describe()
-	for _, m := range w.members {
-		if err := m.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+func takeSnapshots(w *world.World, _ world.Target) (err error) {
+	w.Note("Each machine gets a snapshot.")
+	w.Snapshot = describe(w)
+	for _, m := range w.Members {
+		if err := m.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, m.cmd.Process.Signal(syscall.SIGCONT)) }()
+		defer func() { err = errors.Join(err, m.Cmd.Process.Signal(syscall.SIGCONT)) }()
 	}
 
-	for _, m := range w.members {
-		save := func() error { return copyDisk(m.dir, m.path("snapshot"), disk) } // its HSM worker may still be deleting a file
-		if err := w.eventually(save); err != nil {
+	for _, m := range w.Members {
+		save := func() error { return copyDisk(m.Dir, m.Path("snapshot"), disk) } // its HSM worker may still be deleting a file
+		if err := w.Eventually(save); err != nil {
 			return err
 		}
 	}
@@ -60,30 +50,31 @@ func (w *world) takeSnapshots(target) (err error) {
 }
 
 // describe returns what the machines and the record are now. It copies no files.
-func (w *world) describe() *snapshot {
-	now := &snapshot{w.clone(), slices.Clone(w.members), w.owner, map[place]seat{}, map[*machine]string{}, w.working(), false}
-	for _, m := range w.members {
-		now.peers[m] = m.peer
-		for slot, s := range m.seats {
-			now.seats[place{m.name, slot}] = *s
+func describe(w *world.World) *world.Snapshot {
+	now := &world.Snapshot{Record: w.Clone(), Members: slices.Clone(w.Members), Owner: w.Owner, Seats: map[world.Place]world.Seat{},
+		Peers: map[*world.Machine]string{}, Working: working(w)}
+	for _, m := range w.Members {
+		now.Peers[m] = m.Peer
+		for slot, s := range m.Seats {
+			now.Seats[world.Place{Node: m.Name, Slot: slot}] = *s
 		}
 	}
 	return now
 }
 
 // working returns the credentials that have not ended.
-func (w *world) working() []*credential {
-	return slices.DeleteFunc(slices.Clone(w.credentials), func(c *credential) bool { return c.ended != "" })
+func working(w *world.World) []*world.Credential {
+	return slices.DeleteFunc(slices.Clone(w.Credentials), func(c *world.Credential) bool { return c.Ended != "" })
 }
 
 // canRollBack reports whether machines have a snapshot in which the cluster has the same members, and they have the same tokens.
-func (w *world) canRollBack(machines ...*machine) bool {
-	if w.snapshot == nil || !slices.Equal(w.snapshot.members, w.members) || w.snapshot.owner != w.owner {
+func canRollBack(w *world.World, machines ...*world.Machine) bool {
+	if w.Snapshot == nil || !slices.Equal(w.Snapshot.Members, w.Members) || w.Snapshot.Owner != w.Owner {
 		return false
 	}
 	for _, m := range machines {
-		for _, slot := range slotNames {
-			if now, was := m.seats[slot], w.snapshot.seats[place{m.name, slot}]; now == nil || now.failed || now.serial != was.serial {
+		for _, slot := range world.SlotNames {
+			if now, was := m.Seats[slot], w.Snapshot.Seats[world.Place{Node: m.Name, Slot: slot}]; now == nil || now.Failed || now.Serial != was.Serial {
 				return false
 			}
 		}
@@ -92,72 +83,72 @@ func (w *world) canRollBack(machines ...*machine) bool {
 }
 
 // onlyKeysChanged reports whether the cluster can return to the snapshot without a change that somebody has to repeat.
-func (w *world) onlyKeysChanged() bool { return w.onlyKeysChangedSince(w.snapshot) }
+func onlyKeysChanged(w *world.World) bool { return onlyKeysChangedSince(w, w.Snapshot) }
 
-func (w *world) onlyKeysChangedSince(was *snapshot) bool {
-	return maps.Equal(was.slots, w.slots) && maps.Equal(was.people, w.people) && maps.Equal(was.policies, w.policies) && was.code == w.code &&
-		was.card == w.card && was.lockedOut == w.lockedOut &&
-		reflect.DeepEqual(was.clients, w.clients) && slices.Equal(was.working, w.working()) && !was.listsChanged
+func onlyKeysChangedSince(w *world.World, was *world.Snapshot) bool {
+	return maps.Equal(was.Slots, w.Slots) && maps.Equal(was.People, w.People) && maps.Equal(was.Policies, w.Policies) && was.Code == w.Code &&
+		was.Card == w.Card && was.LockedOut == w.LockedOut &&
+		reflect.DeepEqual(was.Clients, w.Clients) && slices.Equal(was.Working, working(w)) && !was.ListsChanged
 }
 
 // restoreSnapshots returns machines to the snapshot, and starts them.
-func (w *world) restoreSnapshots(machines ...*machine) error {
-	w.doubt(w.keys...)
-	w.forgetSubjects()
-	w.faulted = true
-	follows := len(machines) == 1 && len(w.members) > 1 && w.canRollBackTokens(machines[0]) // the others keep the current names
+func restoreSnapshots(w *world.World, machines ...*world.Machine) error {
+	w.Doubt(w.Keys...)
+	w.ForgetSubjects()
+	w.Faulted = true
+	follows := len(machines) == 1 && len(w.Members) > 1 && canRollBackTokens(w, machines[0]) // the others keep the current names
 	for _, m := range machines {
-		m.kill()
-		w.note("%s: the machine returns to its snapshot", m.name)
-		if err := errors.Join(copyDisk(m.path("snapshot"), m.dir, disk), os.RemoveAll(m.path("codes"))); err != nil {
+		m.Kill()
+		w.Note("%s: the machine returns to its snapshot", m.Name)
+		if err := errors.Join(copyDisk(m.Path("snapshot"), m.Dir, disk), os.RemoveAll(m.Path("codes"))); err != nil {
 			return err
 		}
-		m.unread = map[string]bool{}
-		for slot, s := range m.seats {
-			*s = w.snapshot.seats[place{m.name, slot}]
-			m.unread[slot] = true
-			s.wentBack = w.program.carries
+		m.Unread = map[string]bool{}
+		for slot, s := range m.Seats {
+			*s = w.Snapshot.Seats[world.Place{Node: m.Name, Slot: slot}]
+			m.Unread[slot] = true
+			s.WentBack = w.Program.Carries
 		}
 	}
 
 	if !follows {
-		w.doubt(w.keys...)
+		w.Doubt(w.Keys...)
 	}
 	for _, m := range machines {
-		if err := w.start(m); err != nil {
+		if err := w.Start(m); err != nil {
 			return err
 		}
 	}
 
-	if len(machines) == 1 || slices.ContainsFunc(machines, func(m *machine) bool { return m.peer == w.snapshot.peers[m] }) {
+	if len(machines) == 1 || slices.ContainsFunc(machines, func(m *world.Machine) bool { return m.Peer == w.Snapshot.Peers[m] }) {
 		return nil
 	}
-	return w.locate(machines) // all have moved since
+	return locate(w, machines) // all have moved since
 }
 
-var modeHidden = kind{"a token has returned to an earlier mode, and the cluster still lists the later one", false}
+var modeHidden = world.Kind{Name: "a token has returned to an earlier mode, and the cluster still lists the later one"}
 
 // readmit waits until the cluster lists the true mode of each token that went back, and admits the token in that mode.
-func (w *world) readmit() error {
-	for _, m := range w.running() {
-		for slot, s := range m.seats {
-			if !s.wentBack || !m.open(slot) {
+func readmit(w *world.World) error {
+	for _, m := range w.Running() {
+		for slot, s := range m.Seats {
+			if !s.WentBack || !m.Open(slot) {
 				continue
 			}
 
-			s.wentBack = false
-			if err := cmp.Or(w.appendEntry(m), w.eventually(func() error { return w.checkMode(m, slot) })); err != nil {
+			s.WentBack = false
+			if err := cmp.Or(appendEntry(w, m), w.Eventually(func() error { return checkMode(w, m, slot) })); err != nil {
 				return err
 			}
 
-			if here, err := m.here(slot); err != nil {
+			if here, err := m.Here(slot); err != nil {
 				return err
 			} else if !here.Waits {
 				continue
 			}
 
-			if _, err := w.change(m, "", "", "slots", "admit", slot, m.name); err != nil {
-				return w.broken(remedyFails, "%v", err)
+			if _, err := w.Change(m, "", "", "slots", "admit", slot, m.Name); err != nil {
+				return w.Broken(remedyFails, "%v", err)
 			}
 		}
 	}
@@ -165,48 +156,48 @@ func (w *world) readmit() error {
 	return nil
 }
 
-func (w *world) checkMode(m *machine, slot string) error {
-	var l slotList
-	here, err := m.here(slot)
-	if err := cmp.Or(err, m.get("/slots", &l)); err != nil {
+func checkMode(w *world.World, m *world.Machine, slot string) error {
+	var l world.SlotList
+	here, err := m.Here(slot)
+	if err := cmp.Or(err, m.Get("/slots", &l)); err != nil {
 		return err
 	}
 	for _, s := range l.Slots {
-		if listed := s.Seats[m.name]; s.Label == slot && (listed.Mode != here.Mode || listed.Kept != here.Kept) {
-			return w.broken(modeHidden, "%s has %+v, and is listed as %s", m.name, here, listed.Mode)
+		if listed := s.Seats[m.Name]; s.Label == slot && (listed.Mode != here.Mode || listed.Kept != here.Kept) {
+			return w.Broken(modeHidden, "%s has %+v, and is listed as %s", m.Name, here, listed.Mode)
 		}
 	}
 	return nil
 }
 
 // rollBackNode can leave out the tokens, as with an HSM in the network.
-func (w *world) rollBackNode(t target) error {
-	if t.how != "data" {
-		return w.restoreSnapshots(t.m)
+func rollBackNode(w *world.World, t world.Target) error {
+	if t.How != "data" {
+		return restoreSnapshots(w, t.M)
 	}
-	if err := w.backUp(t.m); err != nil {
+	if err := backUp(w, t.M); err != nil {
 		return err
 	}
 
-	backup := t.m.path("latest.tar")
-	own := slices.DeleteFunc(w.storedFiles(), func(name string) bool { return !strings.Contains(name, t.node) })
-	if err := copyFile(filepath.Join(w.nas, slices.Max(append(own, ""))), backup); err != nil {
+	backup := t.M.Path("latest.tar")
+	own := slices.DeleteFunc(w.StoredFiles(), func(name string) bool { return !strings.Contains(name, t.Node) })
+	if err := world.CopyFile(filepath.Join(w.NAS, slices.Max(append(own, ""))), backup); err != nil {
 		return err
 	}
 
-	t.m.kill()
-	w.note("%s: the machine returns to its snapshot, and its HSM does not", t.node)
-	if err := errors.Join(copyDisk(t.m.path("snapshot"), t.m.dir, []string{"data"}), os.RemoveAll(t.m.path("codes"))); err != nil {
+	t.M.Kill()
+	w.Note("%s: the machine returns to its snapshot, and its HSM does not", t.Node)
+	if err := errors.Join(copyDisk(t.M.Path("snapshot"), t.M.Dir, []string{"data"}), os.RemoveAll(t.M.Path("codes"))); err != nil {
 		return err
 	}
-	if err := cmp.Or(w.start(t.m), w.awaitMember(t.m)); err != nil {
+	if err := cmp.Or(w.Start(t.M), awaitMember(w, t.M)); err != nil {
 		return err
 	}
 
-	for _, slot := range slotNames {
-		if now, was := t.m.seats[slot], w.snapshot.seats[place{t.node, slot}]; now.mode != was.mode || now.code != was.code {
-			now.wentBack = w.program.carries
-			if err := w.eventually(func() error { return w.restoreCode(t.m, slot, backup) }); err != nil {
+	for _, slot := range world.SlotNames {
+		if now, was := t.M.Seats[slot], w.Snapshot.Seats[world.Place{Node: t.Node, Slot: slot}]; now.Mode != was.Mode || now.Code != was.Code {
+			now.WentBack = w.Program.Carries
+			if err := w.Eventually(func() error { return restoreCode(w, t.M, slot, backup) }); err != nil {
 				return err
 			}
 		}
@@ -216,42 +207,42 @@ func (w *world) rollBackNode(t target) error {
 }
 
 // canRollBackTokens reports whether the tokens of a machine are open, have the codes of the snapshot, and get changes automatically.
-func (w *world) canRollBackTokens(m *machine) bool {
-	if !w.program.ensures || !w.canRollBack(m) { // the mark by which a node knows an old copy came with the same release
+func canRollBackTokens(w *world.World, m *world.Machine) bool {
+	if !w.Program.Ensures || !canRollBack(w, m) { // the mark by which a node knows an old copy came with the same release
 		return false
 	}
-	return !slices.ContainsFunc(slotNames, func(slot string) bool {
-		now := m.seats[slot]
-		was := w.snapshot.seats[place{m.name, slot}]
-		return m.shared(slot) || was.mode != now.mode || was.code != now.code || !m.open(slot) || w.slots[slot].sync != "automatic"
+	return !slices.ContainsFunc(world.SlotNames, func(slot string) bool {
+		now := m.Seats[slot]
+		was := w.Snapshot.Seats[world.Place{Node: m.Name, Slot: slot}]
+		return m.Shared(slot) || was.Mode != now.Mode || was.Code != now.Code || !m.Open(slot) || w.Slots[slot].Sync != "automatic"
 	})
 }
 
 // rollBackTokens restores the tokens of the slots from an old copy, as a vendor's tool would. No other node may follow their old names.
-func (w *world) rollBackTokens(t target) error {
-	w.doubt(w.keys...)
-	w.forgetSubjects()
-	w.faulted = true
-	t.m.kill()
-	w.note("%s: the HSM returns to its snapshot, and the machine does not", t.node)
-	if err := copyDisk(t.m.path("snapshot"), t.m.dir, []string{"tokens"}); err != nil {
+func rollBackTokens(w *world.World, t world.Target) error {
+	w.Doubt(w.Keys...)
+	w.ForgetSubjects()
+	w.Faulted = true
+	t.M.Kill()
+	w.Note("%s: the HSM returns to its snapshot, and the machine does not", t.Node)
+	if err := copyDisk(t.M.Path("snapshot"), t.M.Dir, []string{"tokens"}); err != nil {
 		return err
 	}
 
-	t.m.unread = map[string]bool{}
-	for slot, s := range t.m.seats {
-		*s = w.snapshot.seats[place{t.node, slot}]
-		t.m.unread[slot] = true
+	t.M.Unread = map[string]bool{}
+	for slot, s := range t.M.Seats {
+		*s = w.Snapshot.Seats[world.Place{Node: t.Node, Slot: slot}]
+		t.M.Unread[slot] = true
 	}
-	if err := cmp.Or(w.start(t.m), w.awaitMember(t.m)); err != nil {
+	if err := cmp.Or(w.Start(t.M), awaitMember(w, t.M)); err != nil {
 		return err
 	}
 
-	for _, slot := range slotNames { // until a token is open, its node cannot know that it is an old copy
-		if t.m.open(slot) {
+	for _, slot := range world.SlotNames { // until a token is open, its node cannot know that it is an old copy
+		if t.M.Open(slot) {
 			continue
 		}
-		if err := w.openSlot(target{step: step{slot: slot}, m: t.m}); err != nil {
+		if err := openSlot(w, world.Target{Step: world.Step{Slot: slot}, M: t.M}); err != nil {
 			return err
 		}
 	}
@@ -259,102 +250,102 @@ func (w *world) rollBackTokens(t target) error {
 }
 
 // restoreCode gives a node the code that its token has got since the snapshot, unless the node has it.
-func (w *world) restoreCode(m *machine, slot, backup string) error {
-	here, err := m.here(slot)
-	switch s := m.seats[slot]; {
+func restoreCode(w *world.World, m *world.Machine, slot, backup string) error {
+	here, err := m.Here(slot)
+	switch s := m.Seats[slot]; {
 	case err != nil:
-	case here.Mode == "manual" && (s.mode == "manual" || s.mode == "kept") && here.State == "down": // people have it
-		s.mode = "manual"
-		s.closed = true
-	case here.Mode == s.mode && here.State != "failed" && s.closed != (here.State == "active"): // the node has the right code
-	case s.mode == "manual" || s.mode == "kept":
-		if _, err = w.change(m, "", s.code, "slots", "mode", slot, "generated", "--present-code"); err == nil {
-			s.mode = "generated"
-			s.closed = false
+	case here.Mode == "manual" && (s.Mode == "manual" || s.Mode == "kept") && here.State == "down": // people have it
+		s.Mode = "manual"
+		s.Closed = true
+	case here.Mode == s.Mode && here.State != "failed" && s.Closed != (here.State == "active"): // the node has the right code
+	case s.Mode == "manual" || s.Mode == "kept":
+		if _, err = w.Change(m, "", s.Code, "slots", "mode", slot, "generated", "--present-code"); err == nil {
+			s.Mode = "generated"
+			s.Closed = false
 		}
-	case w.program.carries:
-		if _, err = w.change(m, "", w.code, "slots", "restore-code", slot, backup); err == nil && m.shared(slot) {
-			err = w.contribute(slot, "shared", m) // only then is it listed as shared
+	case w.Program.Carries:
+		if _, err = w.Change(m, "", w.Code, "slots", "restore-code", slot, backup); err == nil && m.Shared(slot) {
+			err = contribute(w, slot, "shared", m) // only then is it listed as shared
 		}
 	default:
-		err = refusal("no command takes it from a backup")
+		err = world.Refusal("no command takes it from a backup")
 	}
-	if refused(err) {
-		return w.broken(tokenLost, "%s lacks the code of %+v: %v", m.name, here, err)
+	if world.Refused(err) {
+		return w.Broken(world.TokenLost, "%s lacks the code of %+v: %v", m.Name, here, err)
 	}
 	return err
 }
 
 // rollBackMajority returns all machines but one to the snapshot, where they continue. Then one side gives up its data.
-func (w *world) rollBackMajority(t target) error {
-	others := w.others(t.m)
-	if err := w.appendEntry(t.m); err != nil {
+func rollBackMajority(w *world.World, t world.Target) error {
+	others := w.Others(t.M)
+	if err := appendEntry(w, t.M); err != nil {
 		return err
 	}
 
-	for _, m := range w.members {
-		if err := w.stop(m, "kill"); err != nil {
+	for _, m := range w.Members {
+		if err := w.Stop(m, "kill"); err != nil {
 			return err
 		}
 	}
 
-	if err := w.restoreSnapshots(others...); err != nil {
+	if err := restoreSnapshots(w, others...); err != nil {
 		return err
 	}
-	if err := w.appendEntry(others[0]); err != nil {
+	if err := appendEntry(w, others[0]); err != nil {
 		return err
 	}
-	if err := w.start(t.m); err != nil {
+	if err := w.Start(t.M); err != nil {
 		return err
 	}
 
-	for _, m := range w.members {
-		if err := w.awaitAlert(m, "data_differs"); err != nil {
+	for _, m := range w.Members {
+		if err := awaitAlert(w, m, "data_differs"); err != nil {
 			return err
 		}
 	}
 
 	side := others
-	if t.how == "rejoin" {
-		side = []*machine{t.m}
-		w.forgetSince(w.snapshot.record)
+	if t.How == "rejoin" {
+		side = []*world.Machine{t.M}
+		forgetSince(w, w.Snapshot.Record)
 	}
 
-	w.wentBack = true
-	w.snapshot = nil // it may have entries that the cluster gives up
+	w.WentBack = true
+	w.Snapshot = nil // it may have entries that the cluster gives up
 	for _, m := range side {
-		if _, err := w.typed(m, "", "cluster", "rejoin", "--yes"); err != nil {
-			return w.broken(remedyFails, "%v", err)
+		if _, err := w.Typed(m, "", "cluster", "rejoin", "--yes"); err != nil {
+			return w.Broken(remedyFails, "%v", err)
 		}
 	}
-	return w.restart("stop", side...)
+	return restart(w, "stop", side...)
 }
 
 // rollBackAll returns all machines to the snapshot. A later backup must reveal that.
-func (w *world) rollBackAll(t target) error {
-	if err := cmp.Or(w.appendEntry(t.m), w.backUp(t.m)); err != nil {
+func rollBackAll(w *world.World, t world.Target) error {
+	if err := cmp.Or(appendEntry(w, t.M), backUp(w, t.M)); err != nil {
 		return err
 	}
-	if err := w.strandLaterKeys(w.snapshot.record); err != nil {
+	if err := strandLaterKeys(w, w.Snapshot.Record); err != nil {
 		return err
 	}
-	if err := w.restoreSnapshots(w.members...); err != nil {
+	if err := restoreSnapshots(w, w.Members...); err != nil {
 		return err
 	}
-	w.rollBack(w.snapshot.record)
-	w.mark = auditEntry{}
-	w.lists = nil
-	w.snapshot = nil
-	w.wentBack = true
-	return w.awaitAlert(t.m, "rolled_back")
+	rollBack(w, w.Snapshot.Record)
+	w.Mark = world.AuditEntry{}
+	w.Lists = nil
+	w.Snapshot = nil
+	w.WentBack = true
+	return awaitAlert(w, t.M, "rolled_back")
 }
 
 // forgetSince records that the cluster has given up its later history. What was removed from tokens since then looks deleted.
-func (w *world) forgetSince(earlier *record) {
-	for _, k := range w.keys {
-		k.deleted = k.deleted || k.ordered
+func forgetSince(w *world.World, earlier *world.Record) {
+	for _, k := range w.Keys {
+		k.Deleted = k.Deleted || k.Ordered
 	}
-	w.rollBack(earlier)
-	w.mark = auditEntry{}
-	w.lists = nil
+	rollBack(w, earlier)
+	w.Mark = world.AuditEntry{}
+	w.Lists = nil
 }

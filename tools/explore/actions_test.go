@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // unexplored gives the reason for each operation of the API that may change something, but that no action calls.
@@ -85,7 +87,7 @@ func TestThemesHaveActions(t *testing.T) {
 }
 
 func TestStepsAreText(t *testing.T) {
-	want := []step{{action: "mend"}, {"rename-key", "node2", "ca", "build", 1, 7, "id"}}
+	want := []world.Step{{Action: "mend"}, {Action: "rename-key", Node: "node2", Slot: "ca", Client: "build", Key: 1, Fresh: 7, How: "id"}}
 	if got, err := parseHistory("# comment\n" + want[0].String() + "\n\n" + want[1].String()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
@@ -112,16 +114,16 @@ func TestFurtherHistoriesAreValid(t *testing.T) {
 }
 
 func TestShorten(t *testing.T) {
-	var steps []step
+	var steps []world.Step
 	for i := range 20 {
-		steps = append(steps, step{fresh: i + 1})
+		steps = append(steps, world.Step{Fresh: i + 1})
 	}
 
-	needed := []step{steps[2], steps[11], steps[19]}
-	try := func(steps []step) outcome {
-		o := outcome{steps: steps, violation: &violation{kind: lossUnnoticed}}
-		if slices.ContainsFunc(needed, func(s step) bool { return !slices.Contains(steps, s) }) {
-			o.violation.kind = notSettled // another fault does not count
+	needed := []world.Step{steps[2], steps[11], steps[19]}
+	try := func(steps []world.Step) outcome {
+		o := outcome{steps: steps, violation: &world.Violation{Kind: world.LossUnnoticed}}
+		if slices.ContainsFunc(needed, func(s world.Step) bool { return !slices.Contains(steps, s) }) {
+			o.violation.Kind = world.NotSettled // another fault does not count
 		}
 		return o
 	}

@@ -3,106 +3,100 @@ package explore
 import (
 	"fmt"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // tokenActions concern the API tokens of the staff.
 var tokenActions = []action{
-	{name: "create-token", weight: 5, takes: aNode | aNumber, ops: "CreateToken", run: (*world).createToken,
-		when: func(w *world, _ target) bool {
-			p, exists := w.people[staff]
-			return exists && !p.disabled && w.apiToken() == nil
+	{name: "create-token", weight: 5, takes: aNode | aNumber, ops: "CreateToken", run: createToken,
+		when: func(w *world.World, _ world.Target) bool {
+			p, exists := w.People[world.Staff]
+			return exists && !p.Disabled && w.APIToken() == nil
 		}},
-	{name: "revoke-token", weight: 3, takes: aNode, ops: "RevokeToken", run: (*world).revokeToken,
-		when: func(w *world, _ target) bool { return w.apiToken() != nil }},
+	{name: "revoke-token", weight: 3, takes: aNode, ops: "RevokeToken", run: revokeToken,
+		when: func(w *world.World, _ world.Target) bool { return w.APIToken() != nil }},
 	{name: "reset-password", weight: 2, takes: aNode, ops: "ResetPassword",
-		when: func(w *world, _ target) bool { return w.people[staff].password != "" },
-		run:  func(w *world, t target) error { _, err := w.resetPassword(t.m); return err }},
-	{name: "token-sign", weight: 6, takes: seatOfKey, ops: "CreateCSR", run: (*world).tokenSign,
-		when: func(w *world, t target) bool {
-			return isCurrent(w, t) && slices.ContainsFunc(w.credentials, (*credential).isAPIToken)
+		when: func(w *world.World, _ world.Target) bool { return w.People[world.Staff].Password != "" },
+		run:  func(w *world.World, t world.Target) error { _, err := resetPassword(w, t.M); return err }},
+	{name: "token-sign", weight: 6, takes: seatOfKey, ops: "CreateCSR", run: tokenSign,
+		when: func(w *world.World, t world.Target) bool {
+			return isCurrent(w, t) && slices.ContainsFunc(w.Credentials, (*world.Credential).IsAPIToken)
 		}},
 }
 
-// apiToken returns the API token that has not ended. There is at most one.
-func (w *world) apiToken() *credential {
-	if i := slices.IndexFunc(w.credentials, func(c *credential) bool { return c.isAPIToken() && c.ended == "" }); i >= 0 {
-		return w.credentials[i]
-	}
-	return nil
-}
-
-func (w *world) endAPITokens(how string) {
-	if c := w.apiToken(); c != nil {
-		c.end(how)
+func endAPITokens(w *world.World, how string) {
+	if c := w.APIToken(); c != nil {
+		c.End(how)
 	}
 }
 
 // resetPassword returns the temporary password.
-func (w *world) resetPassword(m *machine) (string, error) {
+func resetPassword(w *world.World, m *world.Machine) (string, error) {
 	var reset struct {
 		Password string `json:"temporary_password"`
 	}
-	err := w.changeInto(&reset, m, "", "", "people", "reset-password", staff)
-	p := w.people[staff]
+	err := w.ChangeInto(&reset, m, "", "", "people", "reset-password", world.Staff)
+	p := w.People[world.Staff]
 	if err == nil {
-		p.password = ""
-		w.people[staff] = p
-		w.endAPITokens("ended by a temporary password")
+		p.Password = ""
+		w.People[world.Staff] = p
+		endAPITokens(w, "ended by a temporary password")
 	}
 	return reset.Password, err
 }
 
-func (w *world) createToken(t target) error {
-	if w.people[staff].password == "" {
-		temporary, err := w.resetPassword(t.m)
+func createToken(w *world.World, t world.Target) error {
+	if w.People[world.Staff].Password == "" {
+		temporary, err := resetPassword(w, t.M)
 		if err != nil {
 			return err
 		}
-		if err := w.changePassword(t.m, staff, temporary, newPassword(t.fresh)); err != nil {
+		if err := changePassword(w, t.M, world.Staff, temporary, newPassword(t.Fresh)); err != nil {
 			return err
 		}
 	}
 
-	out, err := w.change(t.m, "", w.people[staff].password, "tokens", "create", "script", "--account", staff)
+	out, err := w.Change(t.M, "", w.People[world.Staff].Password, "tokens", "create", "script", "--account", world.Staff)
 	if err == nil {
-		_, err = w.keep(t.m, staff, out)
+		_, err = w.Keep(t.M, world.Staff, out)
 	}
 	return err
 }
 
-func (w *world) revokeToken(t target) error {
-	_, err := w.change(t.m, "", "", "tokens", "revoke", "script")
+func revokeToken(w *world.World, t world.Target) error {
+	_, err := w.Change(t.M, "", "", "tokens", "revoke", "script")
 	if err == nil {
-		w.endAPITokens("revoked")
+		endAPITokens(w, "revoked")
 	}
 	return err
 }
 
 // tokenSign lets each API token have a key sign a certificate request.
-func (w *world) tokenSign(t target) (err error) {
-	path := fmt.Sprintf("/slots/%s/key/%s/certificate/request", t.slot, t.k.fingerprint)
-	request := map[string]string{"common_name": t.k.stem, "use": "ca"}
-	for _, c := range w.credentials {
-		if !c.isAPIToken() {
+func tokenSign(w *world.World, t world.Target) (err error) {
+	path := fmt.Sprintf("/slots/%s/key/%s/certificate/request", t.Slot, t.K.Fingerprint)
+	request := map[string]string{"common_name": t.K.Stem, "use": "ca"}
+	for _, c := range w.Credentials {
+		if !c.IsAPIToken() {
 			continue
 		}
 
 		var signed struct{ Request string }
-		_, err = w.withApprovals(t.m, "", func() (string, error) {
-			w.note("%s: %s sends POST %s", t.m.name, c, path)
-			return "", t.m.present(c.token, path, request, &signed)
+		_, err = w.WithApprovals(t.M, "", func() (string, error) {
+			w.Note("%s: %s sends POST %s", t.M.Name, c, path)
+			return "", t.M.Present(c.Token, path, request, &signed)
 		})
 
-		switch list := w.lists[t.key]; {
-		case err != nil && !refused(err):
+		switch list := w.Lists[t.Key]; {
+		case err != nil && !world.Refused(err):
 			return err
 		case signed.Request == "":
-		case c.ended != "":
-			return w.broken(endedWorks, "%s signs with %s, although it was %s", c, t.k, c.ended)
-		case w.hides(t.slot):
-			return w.broken(notHidden, "%s signs with %s", c, t.k)
-		case !slices.Contains(list, grant{"role", staff}):
-			return w.broken(notOnList, "%s signs with %s, which lists %v", c, t.k, list)
+		case c.Ended != "":
+			return w.Broken(world.EndedWorks, "%s signs with %s, although it was %s", c, t.K, c.Ended)
+		case w.Hides(t.Slot):
+			return w.Broken(world.NotHidden, "%s signs with %s", c, t.K)
+		case !slices.Contains(list, world.Grant{Way: "role", Name: world.Staff}):
+			return w.Broken(world.NotOnList, "%s signs with %s, which lists %v", c, t.K, list)
 		}
 	}
 

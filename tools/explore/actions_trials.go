@@ -7,197 +7,193 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // spareName is the name of the machine on which people try a restore.
 const spareName = "spare"
 
-var rehearsalHarms = kind{"a rehearsal stores a backup in a destination of the real cluster", true}
+var rehearsalHarms = world.Kind{Name: "a rehearsal stores a backup in a destination of the real cluster", Tolerable: true}
 
 // trialActions make a later restore harder: they leave files of another history, with wrong dates, or with earlier names.
 var trialActions = []action{
-	{name: "trial-restore", weight: 1, takes: aNumber, hows: []string{"untouched", "used", "ahead"}, run: (*world).tryRestore,
-		when: func(w *world, t target) bool { return mayTry(w, t) && (t.how != "ahead" || w.program.clock) }},
-	{name: "rehearse", weight: 1, run: (*world).rehearse,
-		when: func(w *world, t target) bool { return w.program.rehearses && mayTry(w, t) }},
-	{name: "back-up-ahead", weight: 1, run: (*world).backUpAhead,
-		when: func(w *world, t target) bool { return w.program.clock && w.allRunning() && unthrottled(3)(w, t) }},
-	{name: "keep-copy", weight: 2, takes: aNode, run: (*world).keepCopy,
-		when: func(w *world, t target) bool { return w.program.guides && !w.mayBeginWithCopy() }},
-	{name: "reuse-label", weight: 2, takes: seatOfKey | aNumber, run: (*world).reuseLabel,
-		when: func(w *world, t target) bool {
-			return isCurrent(w, t) && w.fewKeys() && t.k.alias == "" && t.k.shares == ""
+	{name: "trial-restore", weight: 1, takes: aNumber, hows: []string{"untouched", "used", "ahead"}, run: tryRestore,
+		when: func(w *world.World, t world.Target) bool {
+			return mayTry(w, t) && (t.How != "ahead" || w.Program.Clock)
+		}},
+	{name: "rehearse", weight: 1, run: rehearse,
+		when: func(w *world.World, t world.Target) bool { return w.Program.Rehearses && mayTry(w, t) }},
+	{name: "back-up-ahead", weight: 1, run: backUpAhead,
+		when: func(w *world.World, t world.Target) bool {
+			return w.Program.Clock && w.AllRunning() && unthrottled(3)(w, t)
+		}},
+	{name: "keep-copy", weight: 2, takes: aNode, run: keepCopy,
+		when: func(w *world.World, t world.Target) bool { return w.Program.Guides && !mayBeginWithCopy(w) }},
+	{name: "reuse-label", weight: 2, takes: seatOfKey | aNumber, run: reuseLabel,
+		when: func(w *world.World, t world.Target) bool {
+			return isCurrent(w, t) && fewKeys(w) && t.K.Alias == "" && t.K.Shares == ""
 		}},
 }
 
-func mayTry(w *world, t target) bool {
-	return w.program.guides && w.spare == nil && w.allRunning() && unthrottled(3)(w, t)
+func mayTry(w *world.World, t world.Target) bool {
+	return w.Program.Guides && w.Spare == nil && w.AllRunning() && unthrottled(3)(w, t)
 }
 
 // restoreOnSpare runs the restore once, and does nothing that it then asks for.
-func (w *world) restoreOnSpare(flags ...string) error {
-	plan, err := w.planRestore(w.spare, append([]string{w.nas}, flags...)...)
+func restoreOnSpare(w *world.World, flags ...string) error {
+	plan, err := planRestore(w, w.Spare, append([]string{w.NAS}, flags...)...)
 	if err != nil {
 		return err
 	}
 
 	input, args := plan.command(w)
-	codes, err := w.spare.codeFlags(slotNames...)
+	codes, err := codeFlags(w.Spare, world.SlotNames...)
 	if err != nil {
 		return err
 	}
 
-	_, err = w.restoreSteps(w.spare, input, append(args, codes...)...)
+	_, err = restoreSteps(w, w.Spare, input, append(args, codes...)...)
 	return err
 }
 
 // tryRestore restores the cluster on a spare machine that has the real destination, without calling that a rehearsal. The machine is left
 // running. The real nodes are off in the meantime, because a restore that reaches one is refused.
-func (w *world) tryRestore(t target) error {
-	if err := w.backUp(w.members...); err != nil {
+func tryRestore(w *world.World, t world.Target) error {
+	if err := backUp(w, w.Members...); err != nil {
 		return err
 	}
 
 	var err error
-	if w.spare, err = w.newMachine(spareName); err != nil {
+	if w.Spare, err = w.NewMachine(spareName); err != nil {
 		return err
 	}
 
-	for _, m := range w.members {
-		if err := w.stop(m, "stop"); err != nil {
+	for _, m := range w.Members {
+		if err := w.Stop(m, "stop"); err != nil {
 			return err
 		}
 	}
 
-	w.forked = true
-	failed := w.useSpare(t)
-	for _, m := range w.members {
-		if err := w.start(m); err != nil {
+	w.Forked = true
+	failed := useSpare(w, t)
+	for _, m := range w.Members {
+		if err := w.Start(m); err != nil {
 			return err
 		}
 	}
 	return failed
 }
 
-func (w *world) useSpare(t target) error {
-	if t.how == "ahead" {
-		w.spare.ahead = true
-		if err := w.restart("stop", w.spare); err != nil {
+func useSpare(w *world.World, t world.Target) error {
+	if t.How == "ahead" {
+		w.Spare.Ahead = true
+		if err := restart(w, "stop", w.Spare); err != nil {
 			return err
 		}
 	}
 
-	if err := w.restoreOnSpare(); err != nil {
+	if err := restoreOnSpare(w); err != nil {
 		return err
 	}
-	if t.how != "used" {
-		return w.backUpNightly(w.spare)
+	if t.How != "used" {
+		return backUpNightly(w, w.Spare)
 	}
 
-	t.slot = slotNames[1]
-	k := newKey(t, plain)
-	out, err := w.typed(w.spare, "", "keys", "create", k.slot, "--label", k.label, "--id", k.id, "-o", "json")
+	t.Slot = world.SlotNames[1]
+	k := newKey(t, p11child.Plain)
+	out, err := w.Typed(w.Spare, "", "keys", "create", k.Slot, "--label", k.Label, "--id", k.ID, "-o", "json")
 	var made struct{ Fingerprint string }
 	if err := cmp.Or(err, json.Unmarshal([]byte(out), &made)); err != nil {
 		return err
 	}
 
-	k.fingerprint = made.Fingerprint
-	if _, err := w.typed(w.spare, "", "backup", "create"); err != nil {
+	k.Fingerprint = made.Fingerprint
+	if _, err := w.Typed(w.Spare, "", "backup", "create"); err != nil {
 		return err
 	}
 
-	w.strand(k, slices.Max(append(w.filesOfSpare(), "")))
+	strand(w, k, slices.Max(append(filesOfSpare(w), "")))
 	return nil
 }
 
-func (w *world) filesOfSpare() []string {
-	return slices.DeleteFunc(w.storedFiles(), func(name string) bool { return !strings.Contains(name, "-"+spareName+"-") })
+func filesOfSpare(w *world.World) []string {
+	return slices.DeleteFunc(w.StoredFiles(), func(name string) bool { return !strings.Contains(name, "-"+spareName+"-") })
 }
 
 // rehearse restores the cluster as a rehearsal, while the real one runs. The promises then show whether that has been harmed.
-func (w *world) rehearse(target) error {
-	if err := w.backUp(w.members...); err != nil {
+func rehearse(w *world.World, _ world.Target) error {
+	if err := backUp(w, w.Members...); err != nil {
 		return err
 	}
 
 	var err error
-	if w.spare, err = w.newMachine(spareName); err != nil {
+	if w.Spare, err = w.NewMachine(spareName); err != nil {
 		return err
 	}
-	defer w.discardSpare()
+	defer w.DiscardSpare()
 
-	before := w.filesOfSpare()
-	if err := cmp.Or(w.restoreOnSpare("--rehearsal"), w.backUpNightly(w.spare)); err != nil {
+	before := filesOfSpare(w)
+	if err := cmp.Or(restoreOnSpare(w, "--rehearsal"), backUpNightly(w, w.Spare)); err != nil {
 		return err
 	}
 
-	for _, name := range w.filesOfSpare() {
+	for _, name := range filesOfSpare(w) {
 		if !slices.Contains(before, name) {
-			return w.broken(rehearsalHarms, "%s", name)
+			return w.Broken(rehearsalHarms, "%s", name)
 		}
 	}
 	return nil
 }
 
-func (w *world) discardSpare() {
-	if w.spare != nil {
-		w.spare.kill()
-		w.spare = nil
-	}
-}
-
-// An earlyCopy is a backup that a person has downloaded and kept, with what the cluster was at that time.
-type earlyCopy struct {
-	*snapshot
-	path string
-}
-
-func (w *world) keepCopy(t target) error {
-	dir, err := os.MkdirTemp(w.dir, "copy-")
+func keepCopy(w *world.World, t world.Target) error {
+	dir, err := os.MkdirTemp(w.Dir, "copy-")
 	if err != nil {
 		return err
 	}
 
 	path := filepath.Join(dir, "download.tar")
-	if _, err := w.change(t.m, "", "", "backup", "create", "--file", path); err != nil {
+	if _, err := w.Change(t.M, "", "", "backup", "create", "--file", path); err != nil {
 		return err
 	}
 
-	w.early = &earlyCopy{w.describe(), path}
+	w.Early = &world.EarlyCopy{Snapshot: describe(w), Path: path}
 	return nil
 }
 
 // mayBeginWithCopy reports whether the early copy lacks nothing but changes of keys, which later files can bring. No label may have passed
 // to another key, because the copy would bring back the key that had it.
-func (w *world) mayBeginWithCopy() bool {
-	if w.early == nil || w.forked || w.wentBack || !slices.Equal(w.early.members, w.members) || w.early.owner != w.owner {
+func mayBeginWithCopy(w *world.World) bool {
+	if w.Early == nil || w.Forked || w.WentBack || !slices.Equal(w.Early.Members, w.Members) || w.Early.Owner != w.Owner {
 		return false
 	}
 
 	sameModes := true
-	for _, m := range w.members {
-		for _, slot := range slotNames {
-			now := cmp.Or(m.seats[slot], new(seat))
-			sameModes = sameModes && now.mode == w.early.seats[place{m.name, slot}].mode
+	for _, m := range w.Members {
+		for _, slot := range world.SlotNames {
+			now := cmp.Or(m.Seats[slot], new(world.Seat))
+			sameModes = sameModes && now.Mode == w.Early.Seats[world.Place{Node: m.Name, Slot: slot}].Mode
 		}
 	}
 
-	passedOn := func(k *key) bool { return w.find(func(o *key) bool { return o != k && o.isCalled(k.stem) }) != nil }
-	return sameModes && w.onlyKeysChangedSince(w.early.snapshot) && w.find(passedOn) == nil
+	passedOn := func(k *world.Key) bool {
+		return w.Find(func(o *world.Key) bool { return o != k && o.IsCalled(k.Stem) }) != nil
+	}
+	return sameModes && onlyKeysChangedSince(w, w.Early.Snapshot) && w.Find(passedOn) == nil
 }
 
 // reuseLabel rotates a key as many applications expect it: the key is renamed, and a new one gets its label.
-func (w *world) reuseLabel(t target) error {
-	k := newKey(t, plain)
-	k.shares = stems.FindString(t.k.label)
-	k.label = t.k.label
-	if err := cmp.Or(w.renameKey(t), w.settle()); err != nil {
+func reuseLabel(w *world.World, t world.Target) error {
+	k := newKey(t, p11child.Plain)
+	k.Shares = world.Stems.FindString(t.K.Label)
+	k.Label = t.K.Label
+	if err := cmp.Or(renameKey(w, t), w.Settle()); err != nil {
 		return err
 	}
 
-	if t.k.kind == symmetric {
-		t.how = symmetric
+	if t.K.Kind == p11child.Symmetric {
+		t.How = p11child.Symmetric
 	}
-	return w.createKeyAs(t, k)
+	return createKeyAs(w, t, k)
 }

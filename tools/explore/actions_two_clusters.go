@@ -3,54 +3,56 @@ package explore
 import (
 	"cmp"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-var unconfirmedRepair = kind{"a node gives up its cluster without a confirmation", false}
+var unconfirmedRepair = world.Kind{Name: "a node gives up its cluster without a confirmation"}
 
 // maySplit reports whether three nodes run, and the tokens of each can come back to a cluster that has continued without them. A shared
 // token cannot, because the shares of its custodians are given up with the second cluster.
-func maySplit(w *world, t target) bool {
-	staysOut := func(m *machine) bool {
-		return len(m.seats) < len(slotNames) || slices.ContainsFunc(slotNames, m.shared) || slices.ContainsFunc(slotNames, m.failed)
+func maySplit(w *world.World, t world.Target) bool {
+	staysOut := func(m *world.Machine) bool {
+		return len(m.Seats) < len(world.SlotNames) || slices.ContainsFunc(world.SlotNames, m.Shared) || slices.ContainsFunc(world.SlotNames, m.Failed)
 	}
-	return w.program.givesWay && len(w.running()) == 3 && forcible(w, t) && !slices.ContainsFunc(w.members, staysOut) &&
-		w.find(func(k *key) bool { return w.twin(k) != nil }) == nil
+	return w.Program.GivesWay && len(w.Running()) == 3 && forcible(w, t) && !slices.ContainsFunc(w.Members, staysOut) &&
+		w.Find(func(k *world.Key) bool { return w.Twin(k) != nil }) == nil
 }
 
 // giveWay forces one node to continue. The others return as a second cluster, report that, give it up, and join again with their tokens.
-func (w *world) giveWay(t target) error {
-	others := w.others(t.m)
-	if err := w.do(step{action: "force-recovery", node: t.node}); err != nil {
+func giveWay(w *world.World, t world.Target) error {
+	others := w.Others(t.M)
+	if err := do(w, world.Step{Action: "force-recovery", Node: t.Node}); err != nil {
 		return err
 	}
 
 	for _, m := range others {
-		delete(w.left, m.name)
+		delete(w.Left, m.Name)
 		defer func() {
-			if w.member(m.name) == nil {
-				m.kill()
+			if w.Member(m.Name) == nil {
+				m.Kill()
 			}
 		}()
 	}
 
-	if err := w.formSecondCluster(t.m, others); err != nil {
+	if err := formSecondCluster(w, t.M, others); err != nil {
 		return err
 	}
 
 	for _, m := range others {
-		if err := w.giveUpCluster(m); err != nil {
+		if err := giveUpCluster(w, m); err != nil {
 			return err
 		}
 	}
 
 	for _, m := range others {
-		if err := w.configure(m); err != nil {
+		if err := w.Configure(m); err != nil {
 			return err
 		}
-		if err := w.start(m); err != nil {
+		if err := w.Start(m); err != nil {
 			return err
 		}
-		if err := w.joinAgain(m); err != nil {
+		if err := joinAgain(w, m); err != nil {
 			return err
 		}
 	}
@@ -59,61 +61,61 @@ func (w *world) giveWay(t target) error {
 
 // formSecondCluster starts the machines that a forced recovery has removed, and waits until each reports two clusters. The forced node is
 // off until they have a majority, or they would learn that they were left behind.
-func (w *world) formSecondCluster(forced *machine, others []*machine) error {
-	if err := w.stop(forced, "stop"); err != nil {
+func formSecondCluster(w *world.World, forced *world.Machine, others []*world.Machine) error {
+	if err := w.Stop(forced, "stop"); err != nil {
 		return err
 	}
 
 	for _, m := range others {
-		if err := w.startWithoutNAS(m); err != nil {
+		if err := startWithoutNAS(w, m); err != nil {
 			return err
 		}
 	}
 
 	for _, m := range others {
-		if err := w.appendEntry(m); err != nil {
+		if err := appendEntry(w, m); err != nil {
 			return err
 		}
 	}
 
-	if err := w.start(forced); err != nil {
+	if err := w.Start(forced); err != nil {
 		return err
 	}
 
 	for _, m := range others {
-		if err := w.awaitAlert(m, "two_clusters"); err != nil {
+		if err := awaitAlert(w, m, "two_clusters"); err != nil {
 			return err
 		}
 	}
-	return w.awaitMember(forced)
+	return awaitMember(w, forced)
 }
 
 // startWithoutNAS keeps the backups of a second cluster out of the destination, because the record has only one history.
-func (w *world) startWithoutNAS(m *machine) error {
-	was := w.withoutNAS
-	w.withoutNAS = true
-	err := w.configure(m)
-	w.withoutNAS = was
+func startWithoutNAS(w *world.World, m *world.Machine) error {
+	was := w.WithoutNAS
+	w.WithoutNAS = true
+	err := w.Configure(m)
+	w.WithoutNAS = was
 	if err != nil {
 		return err
 	}
 
-	w.note("%s: the destination nas is removed from the configuration, until the node has given way", m.name)
-	return w.start(m)
+	w.Note("%s: the destination nas is removed from the configuration, until the node has given way", m.Name)
+	return w.Start(m)
 }
 
 // giveUpCluster stops a node of the second cluster, and follows the remedy of its alert.
-func (w *world) giveUpCluster(m *machine) error {
-	if err := w.stop(m, "stop"); err != nil {
+func giveUpCluster(w *world.World, m *world.Machine) error {
+	if err := w.Stop(m, "stop"); err != nil {
 		return err
 	}
 
-	repair := []string{"repair", "--config", m.path("keyferry.toml"), "--two-clusters"}
-	if _, err := w.typed(m, "", repair...); !refused(err) {
-		return cmp.Or(err, w.broken(unconfirmedRepair, "%s needs no --yes", m.name))
+	repair := []string{"repair", "--config", m.Path("keyferry.toml"), "--two-clusters"}
+	if _, err := w.Typed(m, "", repair...); !world.Refused(err) {
+		return cmp.Or(err, w.Broken(unconfirmedRepair, "%s needs no --yes", m.Name))
 	}
-	if _, err := w.typed(m, "", append(repair, "--yes")...); err != nil {
-		return w.broken(remedyFails, "%v", err)
+	if _, err := w.Typed(m, "", append(repair, "--yes")...); err != nil {
+		return w.Broken(remedyFails, "%v", err)
 	}
 	return nil
 }

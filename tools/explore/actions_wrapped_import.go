@@ -14,40 +14,43 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // wrappedImportActions bring keys from another system. Such a key gets all promises of the record. An import key is in no record, so
 // those promises also fail if one is listed, copied or restored.
 var wrappedImportActions = []action{
 	{name: "import-wrapped", weight: 2, takes: aSeat | aNumber, hows: []string{"keep", "end"}, ops: "CreateImportKey ImportWrappedKey DestroyImportKeys",
-		when: func(w *world, t target) bool { return w.program.has("prepare-import") && roomForKey(w, t) }, run: (*world).importWrapped},
+		when: func(w *world.World, t world.Target) bool { return w.Program.Has("prepare-import") && roomForKey(w, t) }, run: importWrapped},
 }
 
-func (w *world) importWrapped(t target) error {
-	importKey := filepath.Join(w.dir, "import-key.pem")
-	if _, err := w.typed(t.m, "", "keys", "prepare-import", t.slot, "--file", importKey); err != nil {
+func importWrapped(w *world.World, t world.Target) error {
+	importKey := filepath.Join(w.Dir, "import-key.pem")
+	if _, err := w.Typed(t.M, "", "keys", "prepare-import", t.Slot, "--file", importKey); err != nil {
 		return err
 	}
 
-	k := newKey(t, plain)
-	file := filepath.Join(w.dir, "key.wrapped")
+	k := newKey(t, p11child.Plain)
+	file := filepath.Join(w.Dir, "key.wrapped")
 	public, err := wrapNewKey(importKey, file)
 	if err != nil {
 		return err
 	}
-	publicFile, err := w.writePEM("public-key", pem.Block{Type: "PUBLIC KEY", Bytes: public})
+	publicFile, err := writePEM(w, "public-key", pem.Block{Type: "PUBLIC KEY", Bytes: public})
 	if err != nil {
 		return err
 	}
 
-	k.use = "ca"
-	if _, err := w.change(t.m, "key.import", "", "keys", "import", t.slot, file, "--label", k.label, "--id", k.id, "--public-key", publicFile); err != nil {
+	k.Use = "ca"
+	if _, err := w.Change(t.M, "key.import", "", "keys", "import", t.Slot, file, "--label", k.Label, "--id", k.ID, "--public-key", publicFile); err != nil {
 		return err
 	}
-	w.add(k, public)
+	add(w, k, public)
 
-	if t.how == "end" {
-		_, err = w.typed(t.m, "", "keys", "prepare-import", "--end", t.slot)
+	if t.How == "end" {
+		_, err = w.Typed(t.M, "", "keys", "prepare-import", "--end", t.Slot)
 	}
 	return err
 }

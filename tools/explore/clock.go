@@ -1,68 +1,22 @@
 package explore
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
-	"errors"
-	"os"
-	"path/filepath"
-	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
-
-// The daemon has no setting for its clock, and libfaketime does not reach Go programs. So a machine with a wrong clock runs a copy of the
-// program, in which the constant that time.Now adds to the system's seconds has another value.
-const (
-	wallOffset = 2682288000 // the seconds from 1885 to 1970
-	clockError = 3 * time.Hour
-)
-
-func clockConstant(ahead time.Duration) []byte {
-	return binary.LittleEndian.AppendUint32(nil, wallOffset+uint32(ahead.Seconds()))
-}
-
-// hasClockConstant reports whether a program has the constant exactly once, as those for amd64 do.
-func hasClockConstant(path string) bool {
-	content, err := os.ReadFile(path)
-	return err == nil && bytes.Count(content, clockConstant(0)) == 1
-}
-
-// daemonOf returns the program that a machine runs. It creates the copy with the wrong clock when that is first needed.
-func (w *world) daemonOf(m *machine) (string, error) {
-	if !m.ahead {
-		return w.program.path, nil
-	}
-
-	dir := filepath.Join(w.dir, "ahead")
-	path := filepath.Join(dir, "keyferry")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-
-	content, err := os.ReadFile(w.program.path)
-	if err := cmp.Or(err, os.Mkdir(dir, 0o700)); err != nil {
-		return "", err
-	}
-
-	const worker = "keyferry-hsm-worker"
-	err = errors.Join(copyFile(w.program.beside(worker), filepath.Join(dir, worker)), os.Chmod(filepath.Join(dir, worker), 0o700))
-	if err != nil {
-		return "", err
-	}
-	return path, os.WriteFile(path, bytes.Replace(content, clockConstant(0), clockConstant(clockError), 1), 0o700)
-}
 
 // setClocks restarts all members with a clock that is ahead, or with the right one.
-func (w *world) setClocks(ahead bool) error {
-	for _, m := range w.members {
-		m.ahead = ahead
+func setClocks(w *world.World, ahead bool) error {
+	for _, m := range w.Members {
+		m.Ahead = ahead
 	}
-	if err := w.restart("stop", w.members...); err != nil {
+	if err := restart(w, "stop", w.Members...); err != nil {
 		return err
 	}
 
-	for _, m := range w.members {
-		if err := w.awaitMember(m); err != nil {
+	for _, m := range w.Members {
+		if err := awaitMember(w, m); err != nil {
 			return err
 		}
 	}
@@ -70,11 +24,11 @@ func (w *world) setClocks(ahead bool) error {
 }
 
 // backUpAhead lets each node create a backup while their time source is wrong. Later backups then have earlier dates.
-func (w *world) backUpAhead(target) error {
-	if err := w.setClocks(true); err != nil {
+func backUpAhead(w *world.World, _ world.Target) error {
+	if err := setClocks(w, true); err != nil {
 		return err
 	}
 
-	failed := w.backUp(w.members...)
-	return cmp.Or(w.setClocks(false), failed)
+	failed := backUp(w, w.Members...)
+	return cmp.Or(setClocks(w, false), failed)
 }

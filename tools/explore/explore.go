@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // An exploration runs the histories of consecutive seeds, several at once.
 type exploration struct {
-	conditions
+	world.Conditions
 	seed       uint64        // the first one
 	length     int           // steps in a history
 	parallel   int           // histories that run at once
@@ -25,7 +27,7 @@ type exploration struct {
 	histories, restored, unjudged int            // all histories; those that passed with a restore; those without a verdict
 	done, refused                 map[string]int // steps, by action
 	adjacent, ordered             map[pair]bool  // the pairs that have occurred as consecutive steps; anywhere in one history
-	findings                      map[kind]*finding
+	findings                      map[world.Kind]*finding
 }
 
 // A pair is two actions, of which the first came before the second.
@@ -39,7 +41,7 @@ type finding struct {
 }
 
 func (e *exploration) run() {
-	e.began, e.findings = time.Now(), map[kind]*finding{}
+	e.began, e.findings = time.Now(), map[world.Kind]*finding{}
 	e.done = map[string]int{}
 	e.refused = map[string]int{}
 	e.adjacent = map[pair]bool{}
@@ -70,8 +72,8 @@ func (e *exploration) run() {
 
 // explore runs the history of a seed. If it finds a new kind of violation, it looks for a shorter history with the same one.
 func (e *exploration) explore(seed uint64) {
-	c := e.conditions
-	c.known = func(k kind) bool {
+	c := e.Conditions
+	c.Known = func(k world.Kind) bool {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		return e.findings[k] != nil
@@ -94,16 +96,16 @@ func (e *exploration) explore(seed uint64) {
 
 	// The replays must not tolerate the violation that they are to reproduce. They wait less for a promise, so the result is confirmed
 	// below.
-	known := c.known
-	c.known = func(k kind) bool { return k != o.violation.kind && known(k) }
+	known := c.Known
+	c.Known = func(k world.Kind) bool { return k != o.violation.Kind && known(k) }
 	hasty := c
-	hasty.patience /= 4
-	short := shorten(o, time.Now().Add(e.shortening), func(steps []step) outcome { return replay(hasty, false, steps) })
+	hasty.Patience /= 4
+	short := shorten(o, time.Now().Add(e.shortening), func(steps []world.Step) outcome { return replay(hasty, false, steps) })
 	if len(short.steps) == len(o.steps) {
 		return
 	}
 
-	if short = replay(c, false, short.steps); short.violation != nil && short.violation.kind == o.violation.kind { // also with full patience
+	if short = replay(c, false, short.steps); short.violation != nil && short.violation.Kind == o.violation.Kind { // also with full patience
 		e.log("seed %d, shortened: %s", seed, short)
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -117,7 +119,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 	defer e.mu.Unlock()
 	e.histories++
 	for _, s := range o.steps {
-		e.refused[s.action]++
+		e.refused[s.Action]++
 	}
 
 	for i, action := range o.done {
@@ -135,11 +137,11 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 	case o.err != nil:
 		e.unjudged++
 	case o.violation != nil:
-		if e.findings[o.violation.kind] == nil {
+		if e.findings[o.violation.Kind] == nil {
 			first = &finding{after: time.Since(e.began).Round(time.Second), shortest: o}
-			e.findings[o.violation.kind] = first
+			e.findings[o.violation.Kind] = first
 		}
-		f := e.findings[o.violation.kind]
+		f := e.findings[o.violation.Kind]
 		f.seeds = append(f.seeds, seed)
 	case slices.Contains(o.done, "restore-cluster") || slices.Contains(o.done, comparedRestore):
 		e.restored++

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 func TestMain(m *testing.M) {
-	serveCalls()
+	p11child.ServeCalls()
 	os.Exit(m.Run())
 }
 
@@ -29,18 +31,18 @@ func setting[T any](t *testing.T, name, otherwise string, parse func(string) (T,
 	return v
 }
 
-func given(t *testing.T) conditions {
+func given(t *testing.T) world.Conditions {
 	t.Helper()
 	testenv.Extended(t)
 	if os.Getenv("KEYFERRY_PROGRAM") == "" {
 		t.Skip("KEYFERRY_PROGRAM names no program: use make test-explore")
 	}
-	return conditions{program: setting(t, "PROGRAM", "", loadProgram), patience: setting(t, "PATIENCE", "1m", time.ParseDuration)}
+	return world.Conditions{Program: setting(t, "PROGRAM", "", world.LoadProgram), Patience: setting(t, "PATIENCE", "1m", time.ParseDuration)}
 }
 
 func keeping() bool { return os.Getenv("KEYFERRY_KEEP") != "" }
 
-func readHistory(path string) ([]step, error) {
+func readHistory(path string) ([]world.Step, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -51,7 +53,7 @@ func readHistory(path string) ([]step, error) {
 // TestFixedHistories requires that each step in testdata is carried out, and that all promises hold.
 func TestFixedHistories(t *testing.T) { replayAll(t, given(t), "testdata") }
 
-func replayAll(t *testing.T, c conditions, dir string) {
+func replayAll(t *testing.T, c world.Conditions, dir string) {
 	paths, _ := filepath.Glob(filepath.Join(dir, "*.history"))
 	if len(paths) == 0 {
 		t.Fatalf("%s has no histories", dir)
@@ -100,7 +102,7 @@ func TestExplore(t *testing.T) {
 		t.Skip("KEYFERRY_TIME is not set: use make explore")
 	}
 
-	e := &exploration{conditions: c, keep: keeping(), log: func(format string, args ...any) { fmt.Printf(format+"\n", args...) },
+	e := &exploration{Conditions: c, keep: keeping(), log: func(format string, args ...any) { fmt.Printf(format+"\n", args...) },
 		seed:       setting(t, "SEED", fmt.Sprint(rand.Uint32()), func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }),
 		length:     setting(t, "DEPTH", "30", strconv.Atoi),
 		parallel:   setting(t, "PARALLEL", "3", strconv.Atoi),

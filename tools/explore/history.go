@@ -6,38 +6,40 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // An outcome is what has happened in one history.
 type outcome struct {
-	steps      []step   // those that were carried out or refused, up to the one that failed
-	done       []string // the actions of the steps that were carried out
+	steps      []world.Step // those that were carried out or refused, up to the one that failed
+	done       []string     // the actions of the steps that were carried out
 	refusals   []string
-	skipped    []step
+	skipped    []world.Step
 	transcript []string
 	dir        string // with the logs of the nodes, if they were kept
 
-	violation *violation
+	violation *world.Violation
 	err       error // why the history has ended without a verdict
 }
 
 // play runs steps on a new cluster until next has none left, or one fails.
-func play(c conditions, keep bool, next func(*world) (step, bool)) (o outcome) {
-	w, err := newWorld(c)
+func play(c world.Conditions, keep bool, next func(*world.World) (world.Step, bool)) (o outcome) {
+	w, err := world.New(c)
 	if err == nil {
-		if err = w.setUp(); err != nil {
+		if err = setUp(w); err != nil {
 			err = fmt.Errorf("setting up the cluster: %w", err)
 		}
 	}
 
-	w.transcript = nil
-	for err == nil && !w.ended {
+	w.Transcript = nil
+	for err == nil && !w.Ended {
 		s, more := next(w)
 		if !more {
 			break
 		}
 
-		err = w.do(s)
+		err = do(w, s)
 		if errors.Is(err, errSkipped) {
 			o.skipped = append(o.skipped, s)
 			err = nil
@@ -45,33 +47,33 @@ func play(c conditions, keep bool, next func(*world) (step, bool)) (o outcome) {
 		}
 
 		o.steps = append(o.steps, s)
-		if _, broken := errors.AsType[*violation](err); refused(err) && !broken {
+		if _, broken := errors.AsType[*world.Violation](err); world.Refused(err) && !broken {
 			o.refusals = append(o.refusals, fmt.Sprintf("%s: %v", s, err))
 			err = nil
 		} else if err == nil {
-			o.done = append(o.done, s.action)
+			o.done = append(o.done, s.Action)
 		}
 	}
 
-	o.transcript = w.transcript
-	if o.violation, _ = errors.AsType[*violation](err); o.violation == nil {
+	o.transcript = w.Transcript
+	if o.violation, _ = errors.AsType[*world.Violation](err); o.violation == nil {
 		o.err = err
 	}
 	if keep = keep && err != nil; keep {
-		o.dir = w.dir
+		o.dir = w.Dir
 	}
-	w.close(keep)
+	w.Close(keep)
 	return o
 }
 
 // playRandom runs the history of a seed. It ends with the restore of the cluster.
-func playRandom(c conditions, keep bool, seed uint64, length int) outcome {
+func playRandom(c world.Conditions, keep bool, seed uint64, length int) outcome {
 	chooser := newChooser(seed)
 	number := 0
-	c.domain = c.program.domains && seed%3 == 0
-	return play(c, keep, func(w *world) (step, bool) {
-		if number == 0 && c.domain && len(w.transcript) == 0 {
-			return step{action: withDomain}, true
+	c.Domain = c.Program.Domains && seed%3 == 0
+	return play(c, keep, func(w *world.World) (world.Step, bool) {
+		if number == 0 && c.Domain && len(w.Transcript) == 0 {
+			return world.Step{Action: withDomain}, true
 		}
 		number++
 		if number >= length {
@@ -82,9 +84,9 @@ func playRandom(c conditions, keep bool, seed uint64, length int) outcome {
 }
 
 // replay runs given steps. Those whose precondition does not hold are skipped.
-func replay(c conditions, keep bool, steps []step) outcome {
-	c.domain = len(steps) > 0 && steps[0].action == withDomain
-	return play(c, keep, func(*world) (s step, more bool) {
+func replay(c world.Conditions, keep bool, steps []world.Step) outcome {
+	c.Domain = len(steps) > 0 && steps[0].Action == withDomain
+	return play(c, keep, func(*world.World) (s world.Step, more bool) {
 		if len(steps) == 0 {
 			return s, false
 		}
@@ -95,21 +97,21 @@ func replay(c conditions, keep bool, steps []step) outcome {
 }
 
 // shorten leaves out steps of a failed history as long as it fails in the same way, until the time is up. try runs a history.
-func shorten(failed outcome, end time.Time, try func([]step) outcome) outcome {
-	attempt := func(steps []step) bool {
+func shorten(failed outcome, end time.Time, try func([]world.Step) outcome) outcome {
+	attempt := func(steps []world.Step) bool {
 		if len(steps) == len(failed.steps) || time.Now().After(end) {
 			return false
 		}
 		o := try(steps)
-		same := o.violation != nil && o.violation.kind == failed.violation.kind
+		same := o.violation != nil && o.violation.Kind == failed.violation.Kind
 		if same {
 			failed = o
 		}
 		return same
 	}
 
-	if last := failed.steps[len(failed.steps)-1]; last.key != 0 { // a good first guess: the steps with that key
-		attempt(slices.DeleteFunc(slices.Clone(failed.steps), func(s step) bool { return s.key != last.key && s.fresh != last.key }))
+	if last := failed.steps[len(failed.steps)-1]; last.Key != 0 { // a good first guess: the steps with that key
+		attempt(slices.DeleteFunc(slices.Clone(failed.steps), func(s world.Step) bool { return s.Key != last.Key && s.Fresh != last.Key }))
 	}
 
 	for size := (len(failed.steps) + 1) / 2; size > 0; size /= 2 {

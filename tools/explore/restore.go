@@ -7,6 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // comparedRestore is the action that restores from all stored files after a night's backups, and compares protections. Its variant late
@@ -18,9 +21,11 @@ const (
 
 func restoreActions() []action {
 	return []action{
-		{name: comparedRestore, weight: 1, takes: aNumber, run: (*world).restoreCluster,
+		{name: comparedRestore, weight: 1, takes: aNumber, run: restoreCluster,
 			hows: []string{"calm", "calm", late, late, late, late, "crash-state", "crash-tokens", "crash-objects", "crash-steps"},
-			when: func(w *world, t target) bool { return w.program.guides && (t.how != late || w.mayBeginWithCopy()) }},
+			when: func(w *world.World, t world.Target) bool {
+				return w.Program.Guides && (t.How != late || mayBeginWithCopy(w))
+			}},
 	}
 }
 
@@ -32,10 +37,10 @@ type disaster struct {
 	source string   // the directory that the restore gets
 
 	targets []keyTarget
-	closed  []string // the slots that people had closed, until the restore has closed them again
-	offered []*key   // those that only another history in source has
+	closed  []string     // the slots that people had closed, until the restore has closed them again
+	offered []*world.Key // those that only another history in source has
 
-	m       *machine
+	m       *world.Machine
 	plan    restorePlan
 	input   string   // of the command
 	args    []string // likewise
@@ -43,136 +48,136 @@ type disaster struct {
 }
 
 // restoreCluster loses all nodes while backups are good, and restores the cluster on a new machine by Keyferry's instructions alone.
-func (w *world) restoreCluster(t target) error {
-	d := &disaster{how: t.how, choice: t.fresh}
-	if err := w.prepareDisaster(d); err != nil {
+func restoreCluster(w *world.World, t world.Target) error {
+	d := &disaster{how: t.How, choice: t.Fresh}
+	if err := prepareDisaster(w, d); err != nil {
 		return err
 	}
-	if err := w.loseCluster(d); err != nil {
+	if err := loseCluster(w, d); err != nil {
 		return err
 	}
 
-	restore := w.restoreGuided
-	if !w.program.guides {
-		restore = w.restoreByHand
+	restore := restoreGuided
+	if !w.Program.Guides {
+		restore = restoreByHand
 	}
 
-	if err := restore(d); refused(err) {
-		return w.broken(restoreFails, "%v", err)
+	if err := restore(w, d); world.Refused(err) {
+		return w.Broken(world.RestoreFails, "%v", err)
 	} else if err != nil {
 		return err
 	}
 
 	if d.how == late {
-		w.ended = true
+		w.Ended = true
 		return nil
 	}
 
-	if err := w.endRestore(d); refused(err) {
+	if err := endRestore(w, d); world.Refused(err) {
 		return fmt.Errorf("the checklist cannot be finished: %v", err)
 	} else if err != nil {
 		return err
 	}
-	return w.moveReplacedCards("replaced", "tokens")
+	return moveReplacedCards(w, "replaced", "tokens")
 }
 
 // endRestore works through the checklist. A restore that compares protections also checks what is due at its end.
-func (w *world) endRestore(d *disaster) error {
+func endRestore(w *world.World, d *disaster) error {
 	if d.how == "" {
-		return w.finishRestore(d.m)
+		return finishRestore(w, d.m)
 	}
 
-	if err := w.addSecondNode(d); err != nil {
+	if err := addSecondNode(w, d); err != nil {
 		return err
 	}
-	if err := w.finishRestore(d.m); err != nil {
+	if err := finishRestore(w, d.m); err != nil {
 		return err
 	}
-	return w.checkEnd(d)
+	return checkEnd(w, d)
 }
 
 // prepareDisaster makes the backups good, and notes what the restore has to bring back.
-func (w *world) prepareDisaster(d *disaster) (err error) {
-	if d.how != "" || w.forked || w.wentBack { // see realHistory
-		if err := cmp.Or(w.backUpNightly(w.running()...), w.settle()); err != nil {
+func prepareDisaster(w *world.World, d *disaster) (err error) {
+	if d.how != "" || w.Forked || w.WentBack { // see realHistory
+		if err := cmp.Or(backUpNightly(w, w.Running()...), w.Settle()); err != nil {
 			return err
 		}
 	}
-	if err := w.makeGood(); err != nil {
+	if err := makeGood(w); err != nil {
 		return err
 	}
-	if d.how == late && !w.mayBeginWithCopy() { // mending has changed the cluster
+	if d.how == late && !mayBeginWithCopy(w) { // mending has changed the cluster
 		d.how = "calm"
 	}
 
-	if w.spare != nil { // dates have whole seconds, so only the second backup is certain to be the newest of all
-		if err := w.backUpNightly(w.spare, w.spare); err != nil {
+	if w.Spare != nil { // dates have whole seconds, so only the second backup is certain to be the newest of all
+		if err := backUpNightly(w, w.Spare, w.Spare); err != nil {
 			return err
 		}
 	}
 
-	if d.files, err = w.secureFiles(); err != nil {
+	if d.files, err = secureFiles(w); err != nil {
 		return err
 	}
 
 	d.source = filepath.Dir(d.files[0])
 	if d.how != "" || d.choice%2 == 0 {
-		d.source = w.nas
-		d.offered = w.offeredKeys()
+		d.source = w.NAS
+		d.offered = offeredKeys(w)
 	}
-	if !w.program.guides {
+	if !w.Program.Guides {
 		return nil
 	}
-	return w.recordTargets(d)
+	return recordTargets(w, d)
 }
 
 // loseCluster replaces all machines with a new one.
-func (w *world) loseCluster(d *disaster) (err error) {
-	w.note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(d.files, " "))
-	w.stopAgents()
-	w.discardSpare()
-	w.lose(w.members...)
-	clear(w.left)
-	if err := w.moveReplacedCards("tokens", "replaced"); err != nil {
+func loseCluster(w *world.World, d *disaster) (err error) {
+	w.Note("Backups are good, and a restore needs %s. All nodes are lost.", strings.Join(d.files, " "))
+	w.StopAgents()
+	w.DiscardSpare()
+	lose(w, w.Members...)
+	clear(w.Left)
+	if err := moveReplacedCards(w, "tokens", "replaced"); err != nil {
 		return err
 	}
 
-	if d.m, err = w.newMachine(nodeNames[d.choice%len(nodeNames)]); err != nil {
+	if d.m, err = w.NewMachine(world.NodeNames[d.choice%len(world.NodeNames)]); err != nil {
 		return err
 	}
 
-	w.members = []*machine{d.m}
-	w.owner = d.m
-	w.mark = auditEntry{}
-	w.changes = nil
-	w.stranded = nil
-	w.forked = true
-	w.restored = true
-	w.forgetSubjects()
-	for _, k := range w.keys {
-		k.request = ""
-		k.waits = false
+	w.Members = []*world.Machine{d.m}
+	w.Owner = d.m
+	w.Mark = world.AuditEntry{}
+	w.Changes = nil
+	w.Stranded = nil
+	w.Forked = true
+	w.Restored = true
+	w.ForgetSubjects()
+	for _, k := range w.Keys {
+		k.Request = ""
+		k.Waits = false
 	}
 
-	for name := range w.clients {
-		w.endRequest(name, false)
+	for name := range w.Clients {
+		endRequest(w, name, false)
 	}
 
-	w.suspend()
-	w.doubtLists()
+	suspend(w)
+	doubtLists(w)
 	return nil
 }
 
 // makeGood does as little as is needed for the verdict "good", because the promise is hardest to keep while something else is wrong.
-func (w *world) makeGood() error {
-	for _, improve := range []func() error{func() error { return w.backUp(w.running()...) }, w.mend} {
-		if good, err := w.good(); err != nil || good {
+func makeGood(w *world.World) error {
+	for _, improve := range []func() error{func() error { return backUp(w, w.Running()...) }, func() error { return mend(w) }} {
+		if good, err := good(w); err != nil || good {
 			return err
 		}
 		if err := improve(); err != nil {
 			return err
 		}
-		if err := w.settle(); err != nil {
+		if err := w.Settle(); err != nil {
 			return err
 		}
 	}
@@ -180,15 +185,15 @@ func (w *world) makeGood() error {
 }
 
 // secureFiles copies the files that a restore needs, before a node replaces them. The one with the state comes first.
-func (w *world) secureFiles() (paths []string, err error) {
-	dir, err := os.MkdirTemp(w.dir, "needed-")
+func secureFiles(w *world.World) (paths []string, err error) {
+	dir, err := os.MkdirTemp(w.Dir, "needed-")
 	if err != nil {
 		return nil, err
 	}
 
-	err = w.eventually(func() error {
+	err = w.Eventually(func() error {
 		var b backups
-		if err := w.first().get("/backups", &b); err != nil {
+		if err := w.First().Get("/backups", &b); err != nil {
 			return err
 		}
 		if !b.Coverage.Survives {
@@ -201,8 +206,8 @@ func (w *world) secureFiles() (paths []string, err error) {
 				continue
 			}
 			path := filepath.Join(dir, f.File)
-			if err := copyFile(filepath.Join(w.nas, f.File), path); err != nil {
-				return w.broken(restoreFails, "a file that it needs is gone: %v", err)
+			if err := world.CopyFile(filepath.Join(w.NAS, f.File), path); err != nil {
+				return w.Broken(world.RestoreFails, "a file that it needs is gone: %v", err)
 			}
 			paths = append(paths, path)
 			if f.State {
@@ -211,7 +216,7 @@ func (w *world) secureFiles() (paths []string, err error) {
 		}
 
 		if len(paths) == 0 {
-			return w.broken(restoreFails, "Keyferry names no file to restore from")
+			return w.Broken(world.RestoreFails, "Keyferry names no file to restore from")
 		}
 		return nil
 	})
@@ -221,70 +226,70 @@ func (w *world) secureFiles() (paths []string, err error) {
 
 // asRestorers adds the named people to the arguments of a restore command. It also returns the command's input: the recovery code and their
 // passwords.
-func (w *world) asRestorers(names []string, args ...string) (input string, _ []string) {
-	input = w.code
+func asRestorers(w *world.World, names []string, args ...string) (input string, _ []string) {
+	input = w.Code
 	for _, name := range names {
-		input = input + "\n" + w.people[name].password
+		input = input + "\n" + w.People[name].Password
 		args = append(args, "--as", name)
 	}
 	return input, args
 }
 
 // checkRestoredState compares the accounts and settings with the record, and notes who is disabled.
-func (w *world) checkRestoredState(m *machine) error {
-	if err := w.awaitMember(m); err != nil {
+func checkRestoredState(w *world.World, m *world.Machine) error {
+	if err := awaitMember(w, m); err != nil {
 		return err
 	}
 
-	v := &view{}
-	slots := slotList{}
-	if err := m.getAll(query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/slots", &slots},
-		query{"/signing-clients", &v.clients}); err != nil {
+	v := &world.View{}
+	slots := world.SlotList{}
+	if err := m.GetAll(world.Query{Path: "/people", Into: &v.People}, world.Query{Path: "/policies", Into: &v.Policies}, world.Query{Path: "/slots", Into: &slots},
+		world.Query{Path: "/signing-clients", Into: &v.Clients}); err != nil {
 		return err
 	}
 
-	v.slots = map[string]slotList{m.name: slots}
-	if got, want := v.settings(false), w.settings(false); got != want {
-		return w.broken(restoreOld, "they are %s instead of %s", got, want)
+	v.Slots = map[string]world.SlotList{m.Name: slots}
+	if got, want := v.Settings(false), w.Settings(false); got != want {
+		return w.Broken(world.RestoreOld, "they are %s instead of %s", got, want)
 	}
 
-	for _, a := range v.people {
-		p := w.people[a.Name]
-		p.disabled = a.Disabled
-		w.people[a.Name] = p
+	for _, a := range v.People {
+		p := w.People[a.Name]
+		p.Disabled = a.Disabled
+		w.People[a.Name] = p
 	}
-	w.lockedOut = hasCustodians(w, target{}) // their accounts are disabled
+	w.LockedOut = hasCustodians(w, world.Target{}) // their accounts are disabled
 	return nil
 }
 
 // checkRestored: a restore returns each expected key with its latest entry, and no key that was ordered destroyed. messages go into the
 // report.
-func (w *world) checkRestored(m *machine, messages []string) error {
-	tokens, err := m.readTokens()
+func checkRestored(w *world.World, m *world.Machine, messages []string) error {
+	tokens, err := m.ReadTokens()
 	if err != nil {
 		return err
 	}
 
 	for slot, t := range tokens { // the restore may close a slot again before the cluster is observed
-		m.seats[slot].seen = t
+		m.Seats[slot].Seen = t
 	}
 
-	for _, k := range w.keys {
-		switch h, back := tokens[k.slot][k.fingerprint]; {
-		case back && k.ordered:
-			return w.broken(notDestroyed, "the restore has brought back %s", k)
+	for _, k := range w.Keys {
+		switch h, back := tokens[k.Slot][k.Fingerprint]; {
+		case back && k.Ordered:
+			return w.Broken(world.NotDestroyed, "the restore has brought back %s", k)
 		// These keys need not come back: one that has ended, one that was never extractable, one that a person has accepted without a
 		// backup, and one whose names another key has too.
-		case !k.expected() || k.kind == fixed || (k.waived && !back) || w.twin(k) != nil:
-		case !back && k.waits:
+		case !k.Expected() || k.Kind == p11child.Fixed || (k.Waived && !back) || w.Twin(k) != nil:
+		case !back && k.Waits:
 		case !back:
-			return w.broken(restoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.vanished, messages)
-		case k.sealed: // its last backup lacks later changes
-			k.unsure = true
-		case h.entry != k.entry && k.entry == k.fallback && h.label == k.lost.label && h.id == k.lost.id: // a backup still had what the tokens have lost
-			k.unsure = true
-		case h.entry != k.entry && !k.unsure:
-			return w.broken(restoreStale, "%s has %s instead of %s", k, h.entry, k.entry)
+			return w.Broken(world.RestoreLacks, "%s, which had vanished: %t; the commands said %q", k, k.Vanished, messages)
+		case k.Sealed: // its last backup lacks later changes
+			k.Unsure = true
+		case h.Entry != k.Entry && k.Entry == k.Fallback && h.Label == k.Lost.Label && h.ID == k.Lost.ID: // a backup still had what the tokens have lost
+			k.Unsure = true
+		case h.Entry != k.Entry && !k.Unsure:
+			return w.Broken(world.RestoreStale, "%s has %s instead of %s", k, h.Entry, k.Entry)
 		}
 	}
 

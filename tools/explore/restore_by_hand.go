@@ -6,54 +6,56 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // This file restores a cluster without the guided restore.
 
 // restoreByHand restores the cluster with the commands of earlier releases, and takes the files in a random order.
-func (w *world) restoreByHand(d *disaster) error {
+func restoreByHand(w *world.World, d *disaster) error {
 	m := d.m
 	files := d.files
 	file := files[0]
-	out, err := w.typed(m, w.code, "backup", "restore", file, "--dry-run", "-o", "json")
+	out, err := w.Typed(m, w.Code, "backup", "restore", file, "--dry-run", "-o", "json")
 	var preview struct{ Restorers struct{ Needed []string } }
 	if failed := json.Unmarshal([]byte(out), &preview); failed != nil {
 		return errors.Join(err, failed)
 	}
 
-	input, args := w.asRestorers(preview.Restorers.Needed, "backup", "restore", file, "--yes")
-	if _, err := w.typed(m, input, args...); err != nil {
+	input, args := asRestorers(w, preview.Restorers.Needed, "backup", "restore", file, "--yes")
+	if _, err := w.Typed(m, input, args...); err != nil {
 		return err
 	}
-	if err := w.checkRestoredState(m); err != nil {
+	if err := checkRestoredState(w, m); err != nil {
 		return err
 	}
 
-	tasks, err := m.tasks("slots")
+	tasks, err := tasks(m, "slots")
 	if err != nil {
 		return err
 	}
 
 	for _, t := range tasks {
-		if _, err := w.change(m, "", slotCode, "slots", "create", t.Name); err != nil {
+		if _, err := w.Change(m, "", world.SlotCode, "slots", "create", t.Name); err != nil {
 			return err
 		}
-		m.seats[t.Name] = &seat{code: slotCode}
-		if err := w.admit(m, t.Name); err != nil {
+		m.Seats[t.Name] = &world.Seat{Code: world.SlotCode}
+		if err := admit(w, m, t.Name); err != nil {
 			return err
 		}
 	}
 
 	rand.New(rand.NewPCG(uint64(d.choice), 0)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
-	return w.restoreKeys(m, files)
+	return restoreKeys(w, m, files)
 }
 
 // restoreKeys restores from each file, then from those that the checklist names, and checks that all keys are back.
-func (w *world) restoreKeys(m *machine, files []string) error {
+func restoreKeys(w *world.World, m *world.Machine, files []string) error {
 	var messages []string
 	restore := func(source string) error {
-		_, err := w.change(m, "", w.code, "backup", "restore", source, "--all-slots")
-		if refused(err) { // what counts is the result
+		_, err := w.Change(m, "", w.Code, "backup", "restore", source, "--all-slots")
+		if world.Refused(err) { // what counts is the result
 			messages = append(messages, err.Error())
 			err = nil
 		}
@@ -66,19 +68,19 @@ func (w *world) restoreKeys(m *machine, files []string) error {
 		}
 	}
 
-	if err := w.awaitListed(m); err != nil {
+	if err := awaitListed(w, m); err != nil {
 		return err
 	}
 
-	tasks, err := m.tasks("keys")
+	tasks, err := tasks(m, "keys")
 	if err != nil {
 		return err
 	}
 
 	for _, t := range tasks {
 		source := "--uploaded"
-		if name := backupName.FindString(t.Text); name != "" {
-			source = filepath.Join(w.nas, name)
+		if name := world.BackupName.FindString(t.Text); name != "" {
+			source = filepath.Join(w.NAS, name)
 		} else if t.Need != "restore-key" {
 			continue
 		}
@@ -90,22 +92,22 @@ func (w *world) restoreKeys(m *machine, files []string) error {
 		}
 	}
 
-	return w.eventually(func() error { return w.checkRestored(m, messages) })
+	return w.Eventually(func() error { return checkRestored(w, m, messages) })
 }
 
 // awaitListed waits until a node lists the keys on its tokens.
-func (w *world) awaitListed(m *machine) error {
-	return w.eventually(func() error {
-		v, err := w.observeNodes()
+func awaitListed(w *world.World, m *world.Machine) error {
+	return w.Eventually(func() error {
+		v, err := w.ObserveNodes()
 		if err != nil {
 			return err
 		}
-		if err := m.get("/coverage", &v.rows); err != nil {
+		if err := m.Get("/coverage", &v.Rows); err != nil {
 			return err
 		}
-		for _, k := range w.keys {
-			if r, _ := v.row(k); m.holds(k) && len(r.Holders) == 0 {
-				return w.broken(notSettled, "%s is restored, but not listed", k)
+		for _, k := range w.Keys {
+			if r, _ := v.Row(k); m.Holds(k) && len(r.Holders) == 0 {
+				return w.Broken(world.NotSettled, "%s is restored, but not listed", k)
 			}
 		}
 		return nil

@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // A destination can have files of several histories of a cluster: after a rollback, a forced recovery, a restore, or a trial of one.
 
-var keyDropped = kind{"a restore leaves out a key of another history, and does not name it", false}
+var keyDropped = world.Kind{Name: "a restore leaves out a key of another history, and does not name it"}
 
 // A restorePlan is what a dry run of "keyferry cluster restore" shows.
 type restorePlan struct {
@@ -28,19 +30,19 @@ type restorePlan struct {
 }
 
 // planRestore returns the plan for some files. If it has several histories, it chooses that of the real cluster.
-func (w *world) planRestore(m *machine, args ...string) (restorePlan, error) {
-	plan, err := w.dryRestore(m, args)
+func planRestore(w *world.World, m *world.Machine, args ...string) (restorePlan, error) {
+	plan, err := dryRestore(w, m, args)
 	if len(plan.Histories) < 2 {
 		return plan, err
 	}
 
-	chosen, err := w.dryRestore(m, append(args, "--history", w.realHistory(plan)))
+	chosen, err := dryRestore(w, m, append(args, "--history", realHistory(w, plan)))
 	chosen.shown += plan.shown
 	return chosen, err
 }
 
-func (w *world) dryRestore(m *machine, args []string) (restorePlan, error) {
-	out, err := w.typed(m, w.code, slices.Concat([]string{"cluster", "restore"}, args, []string{"--dry-run", "-o", "json"})...)
+func dryRestore(w *world.World, m *world.Machine, args []string) (restorePlan, error) {
+	out, err := w.Typed(m, w.Code, slices.Concat([]string{"cluster", "restore"}, args, []string{"--dry-run", "-o", "json"})...)
 	var view struct{ Plan restorePlan }
 	failed := json.Unmarshal([]byte(out), &view)
 	view.Plan.args = args
@@ -50,11 +52,11 @@ func (w *world) dryRestore(m *machine, args []string) (restorePlan, error) {
 
 // realHistory returns the ID of the history to which a member has written last. The times of the files are those of the destination, whose
 // clock is right.
-func (w *world) realHistory(plan restorePlan) string {
+func realHistory(w *world.World, plan restorePlan) string {
 	id := plan.Histories[0].ID
 	var latest time.Time
 	for _, h := range plan.Histories {
-		info, err := os.Stat(filepath.Join(w.nas, h.File.Name))
+		info, err := os.Stat(filepath.Join(w.NAS, h.File.Name))
 		if err == nil && h.File.Node != spareName && info.ModTime().After(latest) {
 			id = h.ID
 			latest = info.ModTime()
@@ -64,71 +66,64 @@ func (w *world) realHistory(plan restorePlan) string {
 }
 
 // command returns the input and the arguments of the command that carries out the plan.
-func (p restorePlan) command(w *world) (input string, args []string) {
-	return w.asRestorers(p.Cluster.Restorers.Needed, slices.Concat([]string{"cluster", "restore"}, p.args, []string{"--yes", "-o", "json"})...)
+func (p restorePlan) command(w *world.World) (input string, args []string) {
+	return asRestorers(w, p.Cluster.Restorers.Needed, slices.Concat([]string{"cluster", "restore"}, p.args, []string{"--yes", "-o", "json"})...)
 }
 
 // backUpNightly stands for the backups that nodes create each night. A node may refuse, for example because a slot is closed.
-func (w *world) backUpNightly(machines ...*machine) error {
+func backUpNightly(w *world.World, machines ...*world.Machine) error {
 	for _, m := range machines {
-		if _, err := w.typed(m, "", "backup", "create"); err != nil && !refused(err) {
+		if _, err := w.Typed(m, "", "backup", "create"); err != nil && !world.Refused(err) {
 			return err
 		}
 	}
 	return nil
 }
 
-// A strandedKey is in a file of a history that the real cluster does not continue.
-type strandedKey struct {
-	*key
-	file       string
-	code, card string // what opens the file
-}
-
-func (w *world) strand(k *key, file string) {
-	w.stranded = append(w.stranded, strandedKey{k, file, w.code, w.card})
+func strand(w *world.World, k *world.Key, file string) {
+	w.Stranded = append(w.Stranded, world.StrandedKey{Key: k, File: file, Code: w.Code, Card: w.Card})
 }
 
 // strandLaterKeys records the keys with a backup that the cluster will not know when it has returned to an earlier record.
-func (w *world) strandLaterKeys(earlier *record) error {
-	for _, k := range w.keys {
-		if !k.usable() || earlier.key(k.number) != nil {
+func strandLaterKeys(w *world.World, earlier *world.Record) error {
+	for _, k := range w.Keys {
+		if !k.Usable() || earlier.Key(k.Number) != nil {
 			continue
 		}
 
-		path, err := w.fileWith(k)
+		path, err := w.FileWith(k)
 		if err != nil {
 			return err
 		}
 		if path != "" {
-			w.strand(k, filepath.Base(path))
+			strand(w, k, filepath.Base(path))
 		}
 	}
 	return nil
 }
 
 // offeredKeys returns the stranded keys whose files are still stored and can be opened, unless the cluster has had them again.
-func (w *world) offeredKeys() (keys []*key) {
-	for _, s := range w.stranded {
-		known := w.key(s.number)
-		if slices.Contains(w.storedFiles(), s.file) && s.code == w.code && s.card == w.card && (known == nil || !known.listed) {
-			keys = append(keys, s.key)
+func offeredKeys(w *world.World) (keys []*world.Key) {
+	for _, s := range w.Stranded {
+		known := w.Key(s.Number)
+		if slices.Contains(w.StoredFiles(), s.File) && s.Code == w.Code && s.Card == w.Card && (known == nil || !known.Listed) {
+			keys = append(keys, s.Key)
 		}
 	}
 	return keys
 }
 
 // checkOffered: a key that only another history has comes back, or the plan or the checklist names it.
-func (w *world) checkOffered(d *disaster) error {
-	tokens, err := d.m.readTokens()
+func checkOffered(w *world.World, d *disaster) error {
+	tokens, err := d.m.ReadTokens()
 	var list json.RawMessage
-	if err := cmp.Or(err, d.m.get("/backups/checklist", &list)); err != nil {
+	if err := cmp.Or(err, d.m.Get("/backups/checklist", &list)); err != nil {
 		return err
 	}
 
 	for _, k := range d.offered {
-		if !tokens[k.slot].has(k) && !k.namedIn(d.plan.shown, string(list)) {
-			return w.broken(keyDropped, "%s", k)
+		if !tokens[k.Slot].Has(k) && !k.NamedIn(d.plan.shown, string(list)) {
+			return w.Broken(keyDropped, "%s", k)
 		}
 	}
 	return nil

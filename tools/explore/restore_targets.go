@@ -4,42 +4,25 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // This file compares the protections of each key before the loss of the cluster with those after its restore.
 
 var (
-	nameChanged       = kind{"a restored key has an earlier name, and nothing says so", false}
-	guardWeakened     = kind{"a restored key is on a token that is guarded less, and nothing says so", false}
-	custodiansChanged = kind{"a restored key has lost its custodians", false}
-	sealLost          = kind{"a sealed key is extractable after a restore", false}
-	closedOpened      = kind{"a closed slot is active after a restore", false}
-	checklistStays    = kind{"the checklist of a restore cannot be finished", false}
+	nameChanged       = world.Kind{Name: "a restored key has an earlier name, and nothing says so"}
+	guardWeakened     = world.Kind{Name: "a restored key is on a token that is guarded less, and nothing says so"}
+	custodiansChanged = world.Kind{Name: "a restored key has lost its custodians"}
+	sealLost          = world.Kind{Name: "a sealed key is extractable after a restore"}
+	closedOpened      = world.Kind{Name: "a closed slot is active after a restore"}
+	checklistStays    = world.Kind{Name: "the checklist of a restore cannot be finished"}
 )
-
-// tokenModes are in the order of how well they guard a token, the weakest first.
-var tokenModes = []string{"generated", "kept", "manual", "shared"}
-
-func weaker(mode, than string) bool {
-	return slices.Index(tokenModes, mode) < slices.Index(tokenModes, than)
-}
-
-// weakestMode returns the weakest mode of some machines' tokens in a slot.
-func weakestMode(machines []*machine, slot string) string {
-	mode := "shared"
-	for _, m := range machines {
-		if weaker(m.seats[slot].mode, mode) {
-			mode = m.seats[slot].mode
-		}
-	}
-	return mode
-}
 
 // A keyTarget is what a key had when the cluster was lost.
 type keyTarget struct {
-	*key
+	*world.Key
 	label, id  string // empty if the copies may differ
 	sealed     bool   // on all its tokens
 	mode       string // that of its weakest token
@@ -47,31 +30,31 @@ type keyTarget struct {
 }
 
 // recordTargets notes what each key has, and which slots people have closed on all nodes, or open only for ceremonies.
-func (w *world) recordTargets(d *disaster) error {
-	var slots slotList
+func recordTargets(w *world.World, d *disaster) error {
+	var slots world.SlotList
 	var declared offlineStatus
-	custody, err := w.first().custody()
-	if err := cmp.Or(err, w.first().getAll(query{"/slots", &slots}, query{"/status", &declared})); err != nil {
+	custody, err := custody(w.First())
+	if err := cmp.Or(err, w.First().GetAll(world.Query{Path: "/slots", Into: &slots}, world.Query{Path: "/status", Into: &declared})); err != nil {
 		return err
 	}
 
-	for _, k := range w.keys {
-		holders := w.holders(k)
-		if !k.usable() || len(holders) == 0 {
+	for _, k := range w.Keys {
+		holders := w.Holders(k)
+		if !k.Usable() || len(holders) == 0 {
 			continue
 		}
 
-		t := keyTarget{key: k, sealed: k.sealed, mode: weakestMode(holders, k.slot)}
+		t := keyTarget{Key: k, sealed: k.Sealed, mode: world.WeakestMode(holders, k.Slot)}
 		for _, m := range holders {
-			t.sealed = t.sealed && m.seats[k.slot].seen[k.fingerprint].sealed
+			t.sealed = t.sealed && m.Seats[k.Slot].Seen[k.Fingerprint].Sealed
 		}
 
-		if !k.unsure && !slices.ContainsFunc(holders, func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].entry != k.entry }) {
-			t.label = k.label
-			t.id = k.id
+		if !k.Unsure && !slices.ContainsFunc(holders, func(m *world.Machine) bool { return m.Seats[k.Slot].Seen[k.Fingerprint].Entry != k.Entry }) {
+			t.label = k.Label
+			t.id = k.ID
 		}
 		if t.mode == "shared" {
-			t.custodians = custody[k.slot]
+			t.custodians = custody[k.Slot]
 		}
 		d.targets = append(d.targets, t)
 	}
@@ -89,13 +72,13 @@ func (w *world) recordTargets(d *disaster) error {
 }
 
 // custody describes the custodians of each slot that has some.
-func (m *machine) custody() (map[string]string, error) {
+func custody(m *world.Machine) (map[string]string, error) {
 	var list []struct {
 		Slot      string
 		Threshold int
 		Holders   []string
 	}
-	err := m.get("/custody", &list)
+	err := m.Get("/custody", &list)
 
 	described := map[string]string{}
 	for _, c := range list {
@@ -104,12 +87,6 @@ func (m *machine) custody() (map[string]string, error) {
 		}
 	}
 	return described, err
-}
-
-// namedIn reports whether one of the texts has a label of the key, or its fingerprint.
-func (k *key) namedIn(texts ...string) bool {
-	text := strings.Join(texts, " ")
-	return mentions(text, k) || strings.Contains(text, k.fingerprint[:16])
 }
 
 type restoreChecklist struct {
@@ -127,9 +104,9 @@ func (t task) needsPerson() bool { return !slices.Contains(automaticNeeds, t.Nee
 
 // names reports whether a task for a person is about a key, or about its whole slot. Those about revocation lists and clients follow any
 // restore, and name no difference.
-func (l restoreChecklist) names(k *key) bool {
+func (l restoreChecklist) names(k *world.Key) bool {
 	concerns := func(t task) bool {
-		return t.needsPerson() && (k.namedIn(t.Name, t.Fingerprint, t.Text) || (t.Slot == k.slot && t.Fingerprint == ""))
+		return t.needsPerson() && (k.NamedIn(t.Name, t.Fingerprint, t.Text) || (t.Slot == k.Slot && t.Fingerprint == ""))
 	}
 
 	for _, item := range l.Items {
@@ -141,36 +118,36 @@ func (l restoreChecklist) names(k *key) bool {
 }
 
 // excuseWaitingKeys marks the keys that rightly wait: only stricter tokens had them, and the checklist names them.
-func (w *world) excuseWaitingKeys(d *disaster) error {
+func excuseWaitingKeys(w *world.World, d *disaster) error {
 	var list restoreChecklist
-	if err := d.m.get("/backups/checklist", &list); err != nil {
+	if err := d.m.Get("/backups/checklist", &list); err != nil {
 		return err
 	}
 
 	targets := slices.Clone(d.targets)
-	for _, k := range w.keys {
-		if k.expected() && k.vanished && d.m.seats[k.slot] != nil {
-			targets = append(targets, keyTarget{key: k, mode: k.lastMode})
+	for _, k := range w.Keys {
+		if k.Expected() && k.Vanished && d.m.Seats[k.Slot] != nil {
+			targets = append(targets, keyTarget{Key: k, mode: k.LastMode})
 		}
 	}
 
 	for _, t := range targets {
-		here, err := d.m.here(t.slot)
+		here, err := d.m.Here(t.Slot)
 		if err != nil {
 			return err
 		}
-		t.waits = weaker(here.Mode, t.mode) && list.names(t.key)
+		t.Waits = world.Weaker(here.Mode, t.mode) && list.names(t.Key)
 	}
 	return nil
 }
 
 // checkTargets: a restored key has its last names and its custodians, and its token is guarded as well as one that had it. Other names or a
 // weaker token are right only if the plan or the checklist names the key.
-func (w *world) checkTargets(d *disaster) error {
+func checkTargets(w *world.World, d *disaster) error {
 	var list restoreChecklist
-	tokens, err := d.m.readTokens()
-	custody, other := d.m.custody()
-	if err := cmp.Or(err, other, d.m.get("/backups/checklist", &list)); err != nil {
+	tokens, err := d.m.ReadTokens()
+	custody, other := custody(d.m)
+	if err := cmp.Or(err, other, d.m.Get("/backups/checklist", &list)); err != nil {
 		return err
 	}
 
@@ -180,28 +157,28 @@ func (w *world) checkTargets(d *disaster) error {
 	}
 
 	for _, t := range d.targets {
-		here, err := d.m.here(t.slot)
-		h, back := tokens[t.slot][t.fingerprint]
-		named := t.namedIn(d.plan.Warnings...) || list.names(t.key)
+		here, err := d.m.Here(t.Slot)
+		h, back := tokens[t.Slot][t.Fingerprint]
+		named := t.NamedIn(d.plan.Warnings...) || list.names(t.Key)
 		switch {
 		case err != nil:
 			return err
 		case !back: // checkRestored decides which keys may be missing
-		case !named && weaker(here.Mode, t.mode) && t.mode != "kept": // nobody had to open a token with a kept code
-			return w.broken(guardWeakened, "%s was only on %s tokens, and is on a %s one", t.key, t.mode, here.Mode)
-		case t.custodians != "" && custody[t.slot] != t.custodians:
-			return w.broken(custodiansChanged, "%s needed %s, and its slot has %q", t.key, t.custodians, custody[t.slot])
-		case !named && t.label != "" && (h.label != t.label || h.id != t.id) && !t.namedIn(gaps...):
-			return w.broken(nameChanged, "%s has %s", t.key, h.entry)
+		case !named && world.Weaker(here.Mode, t.mode) && t.mode != "kept": // nobody had to open a token with a kept code
+			return w.Broken(guardWeakened, "%s was only on %s tokens, and is on a %s one", t.Key, t.mode, here.Mode)
+		case t.custodians != "" && custody[t.Slot] != t.custodians:
+			return w.Broken(custodiansChanged, "%s needed %s, and its slot has %q", t.Key, t.custodians, custody[t.Slot])
+		case !named && t.label != "" && (h.Label != t.label || h.ID != t.id) && !t.NamedIn(gaps...):
+			return w.Broken(nameChanged, "%s has %s", t.Key, h.Entry)
 		}
 	}
 	return nil
 }
 
 // reopen activates the slots that the restore has closed again, so that the explorer can go on with them.
-func (w *world) reopen(d *disaster) error {
-	for slot, s := range d.m.seats {
-		here, err := d.m.here(slot)
+func reopen(w *world.World, d *disaster) error {
+	for slot, s := range d.m.Seats {
+		here, err := d.m.Here(slot)
 		if err != nil {
 			return err
 		}
@@ -210,8 +187,8 @@ func (w *world) reopen(d *disaster) error {
 		}
 
 		d.closed = slices.DeleteFunc(d.closed, func(label string) bool { return label == slot })
-		s.mode = here.Mode
-		if err := w.openSlot(target{step: step{slot: slot}, m: d.m}); err != nil {
+		s.Mode = here.Mode
+		if err := openSlot(w, world.Target{Step: world.Step{Slot: slot}, M: d.m}); err != nil {
 			return err
 		}
 	}
@@ -222,38 +199,38 @@ func (t keyTarget) isSealed() bool { return t.sealed }
 
 // addSecondNode lets another node join if keys were sealed, because a slot seals only those that have a second copy. Where keys are not
 // copied automatically, the new token would hold up the end of the restore instead.
-func (w *world) addSecondNode(d *disaster) error {
-	byHand := slices.ContainsFunc(slotNames, func(slot string) bool { return w.slots[slot].sync != "automatic" })
+func addSecondNode(w *world.World, d *disaster) error {
+	byHand := slices.ContainsFunc(world.SlotNames, func(slot string) bool { return w.Slots[slot].Sync != "automatic" })
 	if byHand || !slices.ContainsFunc(d.targets, keyTarget.isSealed) {
 		return nil
 	}
-	return w.addNode(target{step: step{node: nodeNames[(d.choice+1)%len(nodeNames)]}})
+	return addNode(w, world.Target{Step: world.Step{Node: world.NodeNames[(d.choice+1)%len(world.NodeNames)]}})
 }
 
 // checkEnd: when the checklist is finished, sealed keys are sealed again, and closed slots are closed again.
-func (w *world) checkEnd(d *disaster) error {
+func checkEnd(w *world.World, d *disaster) error {
 	if len(d.closed) == 0 && !slices.ContainsFunc(d.targets, keyTarget.isSealed) {
 		return nil
 	}
-	if err := w.backUpNightly(d.m); err != nil {
+	if err := backUpNightly(w, d.m); err != nil {
 		return err
 	}
-	if err := w.eventually(func() error { return w.dismissRest(d.m) }); err != nil {
+	if err := w.Eventually(func() error { return dismissRest(w, d.m) }); err != nil {
 		return err
 	}
 
-	return w.eventually(func() error {
-		if err := w.reopen(d); err != nil {
+	return w.Eventually(func() error {
+		if err := reopen(w, d); err != nil {
 			return err
 		}
 		if len(d.closed) > 0 {
-			return w.broken(closedOpened, "slot %s", d.closed[0])
+			return w.Broken(closedOpened, "slot %s", d.closed[0])
 		}
 
-		tokens, err := d.m.readTokens()
+		tokens, err := d.m.ReadTokens()
 		for _, t := range d.targets {
-			if h, back := tokens[t.slot][t.fingerprint]; back && t.sealed && !h.sealed {
-				return w.broken(sealLost, "%s", t.key)
+			if h, back := tokens[t.Slot][t.Fingerprint]; back && t.sealed && !h.Sealed {
+				return w.Broken(sealLost, "%s", t.Key)
 			}
 		}
 		return err
@@ -261,9 +238,9 @@ func (w *world) checkEnd(d *disaster) error {
 }
 
 // dismissRest dismisses the items that wait for a person. It fails until the checklist is finished.
-func (w *world) dismissRest(m *machine) error {
+func dismissRest(w *world.World, m *world.Machine) error {
 	var list restoreChecklist
-	if err := m.get("/backups/checklist", &list); err != nil || !list.Finished.IsZero() {
+	if err := m.Get("/backups/checklist", &list); err != nil || !list.Finished.IsZero() {
 		return err
 	}
 
@@ -271,9 +248,9 @@ func (w *world) dismissRest(m *machine) error {
 		if !slices.ContainsFunc(item.Left, task.needsPerson) {
 			continue
 		}
-		if err := w.dismiss(m, dismissal{item: item.Name}); err != nil {
-			return w.broken(checklistStays, "%v", err)
+		if err := dismiss(w, m, dismissal{item: item.Name}); err != nil {
+			return w.Broken(checklistStays, "%v", err)
 		}
 	}
-	return w.broken(checklistStays, "%+v", list.Items)
+	return w.Broken(checklistStays, "%+v", list.Items)
 }

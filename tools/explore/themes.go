@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
 // A theme is a cycle of phases: something is set up, changes, is disturbed, and comes back. Each phase lists the actions of which
@@ -43,40 +45,40 @@ var themes = [][]string{
 }
 
 // themed returns a step of the next phase that has a possible one.
-func (c *chooser) themed(w *world, number int) (step, bool) {
+func (c *chooser) themed(w *world.World, number int) (world.Step, bool) {
 	for range c.theme {
 		names := strings.Fields(c.theme[c.phase%len(c.theme)])
 		c.phase++
 		for _, i := range c.random.Perm(len(names)) {
-			if list := w.candidates(*actionNamed(names[i]), number); len(list) > 0 {
+			if list := candidates(w, *actionNamed(names[i]), number); len(list) > 0 {
 				return c.pick(w, list), true
 			}
 		}
 	}
-	return step{}, false
+	return world.Step{}, false
 }
 
 // pick chooses among the steps of one action. It may put the step on all nodes at once.
-func (c *chooser) pick(w *world, list []step) step {
-	prefer := func(is func(target) bool) {
-		near := slices.DeleteFunc(slices.Clone(list), func(s step) bool { t, _ := w.resolve(s); return !is(t) })
+func (c *chooser) pick(w *world.World, list []world.Step) world.Step {
+	prefer := func(is func(world.Target) bool) {
+		near := slices.DeleteFunc(slices.Clone(list), func(s world.Step) bool { t, _ := resolve(w, s); return !is(t) })
 		if c.theme != nil && len(near) > 0 && c.random.IntN(8) > 0 {
 			list = near
 		}
 	}
 
-	prefer(func(t target) bool { return t.slot == c.slot })
-	prefer(func(t target) bool { return t.k != nil && t.key == c.key })
-	prefer(func(t target) bool {
-		return t.m != nil && t.m.open(c.slot) && w.key(c.key) != nil && t.m.holds(w.key(c.key))
+	prefer(func(t world.Target) bool { return t.Slot == c.slot })
+	prefer(func(t world.Target) bool { return t.K != nil && t.Key == c.key })
+	prefer(func(t world.Target) bool {
+		return t.M != nil && t.M.Open(c.slot) && w.Key(c.key) != nil && t.M.Holds(w.Key(c.key))
 	})
 
-	prefer(func(t target) bool { return t.node == c.node })
+	prefer(func(t world.Target) bool { return t.Node == c.node })
 	one := list[c.random.IntN(len(list))]
-	c.key = cmp.Or(one.key, c.key)
+	c.key = cmp.Or(one.Key, c.key)
 	all := one
-	all.node = strings.Join(nodeNames, ",")
-	if c.random.IntN(3) == 0 && len(w.targets(all)) > 1 {
+	all.Node = strings.Join(world.NodeNames, ",")
+	if c.random.IntN(3) == 0 && len(targets(w, all)) > 1 {
 		return all
 	}
 	return one

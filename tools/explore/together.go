@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-var nameTaken = kind{"commands on several nodes create different keys under one name", false}
+var nameTaken = world.Kind{Name: "commands on several nodes create different keys under one name"}
 
 // runsTogether reports whether an action can run on several nodes at once. The record cannot follow if each run would issue another
 // secret or certificate, or if the action consists of other steps.
@@ -20,14 +22,14 @@ func runsTogether(a *action) bool {
 }
 
 // targets resolves a step for each of its nodes on which it is possible. Under a policy, the approvals put commands in an order.
-func (w *world) targets(s step) (list []target) {
-	nodes := strings.Split(s.node, ",")
-	if len(nodes) > 1 && (s.how == "new" || w.hasPolicies() || !runsTogether(actionNamed(s.action))) {
+func targets(w *world.World, s world.Step) (list []world.Target) {
+	nodes := strings.Split(s.Node, ",")
+	if len(nodes) > 1 && (s.How == "new" || w.HasPolicies() || !runsTogether(actionNamed(s.Action))) {
 		return nil
 	}
 	for _, name := range nodes {
-		s.node = name
-		if t, possible := w.resolve(s); possible {
+		s.Node = name
+		if t, possible := resolve(w, s); possible {
 			list = append(list, t)
 		}
 	}
@@ -36,38 +38,29 @@ func (w *world) targets(s step) (list []target) {
 
 // together runs an action for all targets. The commands overlap, but only the run that holds w.turn uses the world. The step counts as
 // refused only if all runs are.
-func (w *world) together(a *action, targets []target) error {
+func together(w *world.World, a *action, targets []world.Target) error {
 	if len(targets) == 1 {
 		return a.run(w, targets[0])
 	}
 
-	w.turn = new(sync.Mutex)
+	w.Turn = new(sync.Mutex)
 	results := make([]error, len(targets))
 	var runs sync.WaitGroup
 	for i, t := range targets {
 		runs.Go(func() {
-			w.turn.Lock()
-			defer w.turn.Unlock()
+			w.Turn.Lock()
+			defer w.Turn.Unlock()
 			results[i] = a.run(w, t)
 		})
 	}
 
 	runs.Wait()
-	w.turn = nil
+	w.Turn = nil
 	// The audit entries cannot be counted, because a command that finds its change done needs none.
-	w.changes = nil
+	w.Changes = nil
 	first := results[0]
-	if results = slices.DeleteFunc(results, refused); len(results) == 0 {
+	if results = slices.DeleteFunc(results, world.Refused); len(results) == 0 {
 		return first
 	}
 	return cmp.Or(results...)
-}
-
-// outOfTurn lets the other runs of a step continue during a command.
-func (w *world) outOfTurn(command func() error) error {
-	if turn := w.turn; turn != nil {
-		turn.Unlock()
-		defer turn.Lock()
-	}
-	return command()
 }

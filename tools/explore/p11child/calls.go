@@ -1,4 +1,4 @@
-package explore
+package p11child
 
 import (
 	"bytes"
@@ -18,18 +18,18 @@ import (
 )
 
 // A PKCS#11 module reads its configuration from the environment, and only once. So the explorer starts itself as a child process for each
-// use of a module (see usePKCS11). This file is that child: it reads calls as JSON, and writes the answers.
+// use of a module (see world.UsePKCS11). This file is that child: it reads calls as JSON, and writes the answers.
 
-// moduleVariable makes this program a child that uses the PKCS#11 module at that path.
-const moduleVariable = "KEYFERRY_EXPLORE_MODULE"
+// ModuleVariable makes this program a child that uses the PKCS#11 module at that path.
+const ModuleVariable = "KEYFERRY_EXPLORE_MODULE"
 
-var challenge = sha256.Sum256([]byte("explore"))
+var Challenge = sha256.Sum256([]byte("explore"))
 
-// A call logs in to a token with the first code that works. It changes the key with an ID, or lists all keys if Do is empty.
-type call struct {
+// A Call logs in to a token with the first code that works. It changes the key with an ID, or lists all keys if Do is empty.
+type Call struct {
 	Token string // empty for the only one
 	Codes []string
-	Do    verb
+	Do    Verb
 	ID    []byte
 
 	Label       string
@@ -38,33 +38,33 @@ type call struct {
 	NewID       []byte
 	Subject     []byte // in DER
 	Certificate []byte
-	Envelope    *envelope
+	Envelope    *Envelope
 }
 
-type verb string
+type Verb string
 
 const (
-	create    verb = "create"
-	survey    verb = "survey" // list the keys without using them
-	rename    verb = "rename"
-	freeze    verb = "freeze"  // replace both halves by unmodifiable copies
-	certify   verb = "certify" // store a certificate, and delete the earlier ones
-	uncertify verb = "uncertify"
-	destroy   verb = "destroy"
-	wipe      verb = "wipe"     // delete all keys and certificates, also those of Keyferry
-	distrust  verb = "distrust" // delete the domain key
-	block     verb = "block"    // keep the transport keys from opening packages
-	unblock   verb = "unblock"
+	Create    Verb = "create"
+	Survey    Verb = "survey" // list the keys without using them
+	Rename    Verb = "rename"
+	Freeze    Verb = "freeze"  // replace both halves by unmodifiable copies
+	Certify   Verb = "certify" // store a certificate, and delete the earlier ones
+	Uncertify Verb = "uncertify"
+	Destroy   Verb = "destroy"
+	Wipe      Verb = "wipe"     // delete all keys and certificates, also those of Keyferry
+	Distrust  Verb = "distrust" // delete the domain key
+	Block     Verb = "block"    // keep the transport keys from opening packages
+	Unblock   Verb = "unblock"
 )
 
 const domainKey = "keyferry:domain"
 
-type answer struct {
+type Answer struct {
 	Code string
-	Keys []foundKey // all, or the new one
+	Keys []FoundKey // all, or the new one
 }
 
-type foundKey struct {
+type FoundKey struct {
 	Label        string
 	ID           []byte
 	Public       []byte // in PKIX form
@@ -73,14 +73,14 @@ type foundKey struct {
 	Certificates [][]byte
 	Taken        bool // a key of this program wraps it
 	Sealed       bool
-	Envelope     *envelope
+	Envelope     *Envelope
 
 	PrivateSubject []byte
 }
 
-// serveCalls answers the calls on standard input and exits, if this process is a child.
-func serveCalls() {
-	module := os.Getenv(moduleVariable)
+// ServeCalls answers the calls on standard input and exits, if this process is a child.
+func ServeCalls() {
+	module := os.Getenv(ModuleVariable)
 	if module == "" {
 		return
 	}
@@ -92,7 +92,7 @@ func serveCalls() {
 }
 
 func answerCalls(module string) error {
-	var calls []call
+	var calls []Call
 	if err := json.NewDecoder(os.Stdin).Decode(&calls); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func answerCalls(module string) error {
 		return err
 	}
 
-	answers := make([]answer, len(calls))
+	answers := make([]Answer, len(calls))
 	for i, c := range calls {
 		s, err := logIn(p, c)
 		if err != nil {
@@ -127,7 +127,7 @@ type session struct {
 	idle bool // it uses no key
 }
 
-func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
+func logIn(p *pkcs11.Ctx, c Call) (s session, err error) {
 	slots, err := p.GetSlotList(true)
 	if err != nil {
 		return s, err
@@ -157,51 +157,51 @@ func logIn(p *pkcs11.Ctx, c call) (s session, err error) {
 
 var attribute = pkcs11.NewAttribute
 
-func (s session) do(c call) ([]foundKey, error) {
+func (s session) do(c Call) ([]FoundKey, error) {
 	all := []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE}
 	certificates := []uint{pkcs11.CKO_CERTIFICATE}
 	remove := func(o pkcs11.ObjectHandle) error { return s.p.DestroyObject(s.h, o) }
 	switch c.Do {
-	case create:
+	case Create:
 		if err := s.create(c); err != nil {
 			return nil, err
 		}
 		return s.list(attribute(pkcs11.CKA_ID, c.ID))
-	case survey:
+	case Survey:
 		s.idle = true
-	case rename:
+	case Rename:
 		names := []*pkcs11.Attribute{attribute(pkcs11.CKA_LABEL, c.Label)}
 		if c.NewID != nil {
 			names = append(names, attribute(pkcs11.CKA_ID, c.NewID))
 		}
 		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return s.p.SetAttributeValue(s.h, o, names) })
-	case setSubject:
+	case SetSubject:
 		return nil, s.setSubject(c)
-	case freeze:
+	case Freeze:
 		return nil, s.each(c.ID, []uint{pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_PRIVATE_KEY}, nil, func(o pkcs11.ObjectHandle) error {
 			if _, err := s.p.CopyObject(s.h, o, []*pkcs11.Attribute{attribute(pkcs11.CKA_MODIFIABLE, false)}); err != nil {
 				return err
 			}
 			return remove(o)
 		})
-	case certify:
+	case Certify:
 		return nil, s.each(c.ID, certificates, func() error { return s.store(c) }, remove)
-	case derive:
+	case Derive:
 		return nil, s.each(c.ID, []uint{pkcs11.CKO_PRIVATE_KEY}, nil, s.derive)
-	case wrap:
-		e := new(envelope)
-		return []foundKey{{Envelope: e}}, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return e.seal(s, o) })
-	case unwrap:
+	case Wrap:
+		e := new(Envelope)
+		return []FoundKey{{Envelope: e}}, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return e.seal(s, o) })
+	case Unwrap:
 		return nil, s.each(c.ID, all, nil, func(o pkcs11.ObjectHandle) error { return c.Envelope.open(s, o) })
-	case uncertify:
+	case Uncertify:
 		return nil, s.each(c.ID, certificates, nil, remove)
-	case destroy:
+	case Destroy:
 		return nil, s.each(c.ID, all, nil, remove)
-	case wipe:
+	case Wipe:
 		return nil, s.destroyAll(all)
-	case block, unblock:
-		return nil, s.letTransportDerive(c.Do == unblock)
-	case distrust:
+	case Block, Unblock:
+		return nil, s.letTransportDerive(c.Do == Unblock)
+	case Distrust:
 		found, err := s.find(pkcs11.CKO_SECRET_KEY, attribute(pkcs11.CKA_LABEL, domainKey))
 		if err != nil || len(found) != 1 {
 			return nil, cmp.Or(err, fmt.Errorf("the token has %d domain keys", len(found)))
@@ -281,7 +281,7 @@ func (s session) value(o pkcs11.ObjectHandle, of uint) ([]byte, error) {
 }
 
 // list returns the keys, except those that Keyferry has for itself.
-func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
+func (s session) list(with ...*pkcs11.Attribute) (keys []FoundKey, err error) {
 	found, private, err := s.keys(with...)
 	if err != nil {
 		return nil, err
@@ -298,13 +298,13 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 		}
 
 		extractable, _ := s.value(o, pkcs11.CKA_EXTRACTABLE) // a client need not see it
-		k := foundKey{Label: string(label), ID: id, Taken: !s.idle && s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
+		k := FoundKey{Label: string(label), ID: id, Taken: !s.idle && s.takes(o), Sealed: bytes.Equal(extractable, []byte{0})}
 		k.PrivateSubject, _ = s.value(o, pkcs11.CKA_SUBJECT) // a secret key has none
 		if !s.idle && i >= private {
 			k.Public = s.proof(o)
 			k.Signature = k.Public
 		} else if !s.idle && s.p.SignInit(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, o) == nil {
-			k.Signature, _ = s.p.Sign(s.h, challenge[:])
+			k.Signature, _ = s.p.Sign(s.h, Challenge[:])
 		}
 
 		if err := s.complete(&k); err != nil {
@@ -319,7 +319,7 @@ func (s session) list(with ...*pkcs11.Attribute) (keys []foundKey, err error) {
 // takes reports whether a key can be extracted, by wrapping it under an AES key whose value this program has chosen.
 func (s session) takes(key pkcs11.ObjectHandle) bool {
 	own, err := s.p.CreateObject(s.h, []*pkcs11.Attribute{attribute(pkcs11.CKA_CLASS, pkcs11.CKO_SECRET_KEY), attribute(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_AES),
-		attribute(pkcs11.CKA_TOKEN, false), attribute(pkcs11.CKA_WRAP, true), attribute(pkcs11.CKA_VALUE, challenge[:])})
+		attribute(pkcs11.CKA_TOKEN, false), attribute(pkcs11.CKA_WRAP, true), attribute(pkcs11.CKA_VALUE, Challenge[:])})
 	if err == nil {
 		_, err = s.p.WrapKey(s.h, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_KEY_WRAP_PAD, nil)}, own, key)
 	}
@@ -327,7 +327,7 @@ func (s session) takes(key pkcs11.ObjectHandle) bool {
 }
 
 // complete adds the public key and the certificates that have the ID of a key.
-func (s session) complete(k *foundKey) error {
+func (s session) complete(k *FoundKey) error {
 	points, err := s.values(pkcs11.CKO_PUBLIC_KEY, k.ID, pkcs11.CKA_EC_POINT)
 	if err != nil {
 		return err
@@ -368,16 +368,16 @@ func (s session) values(class uint, id []byte, of uint) (values [][]byte, err er
 	return values, err
 }
 
-func (s session) create(c call) error {
-	if c.Kind == symmetric {
+func (s session) create(c Call) error {
+	if c.Kind == Symmetric {
 		return s.createSecret(c)
 	}
 	p256 := []byte{6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7}
 	both := []*pkcs11.Attribute{attribute(pkcs11.CKA_TOKEN, true), attribute(pkcs11.CKA_LABEL, c.Label), attribute(pkcs11.CKA_ID, c.ID)}
 	public := append(slices.Clone(both), attribute(pkcs11.CKA_PRIVATE, false), attribute(pkcs11.CKA_EC_PARAMS, p256), attribute(pkcs11.CKA_VERIFY, true))
 	private := append(both, attribute(pkcs11.CKA_PRIVATE, true), attribute(pkcs11.CKA_SENSITIVE, true), attribute(pkcs11.CKA_SIGN, true),
-		attribute(pkcs11.CKA_DERIVE, true), attribute(pkcs11.CKA_EXTRACTABLE, c.Kind != fixed))
-	if c.Kind == protected {
+		attribute(pkcs11.CKA_DERIVE, true), attribute(pkcs11.CKA_EXTRACTABLE, c.Kind != Fixed))
+	if c.Kind == Protected {
 		private = append(private, attribute(pkcs11.CKA_DESTROYABLE, false))
 	}
 	if c.Private != nil {
@@ -414,7 +414,7 @@ func (s session) writePair(der []byte, public, private []*pkcs11.Attribute) erro
 	return err
 }
 
-func (s session) store(c call) error {
+func (s session) store(c Call) error {
 	cert, err := x509.ParseCertificate(c.Certificate)
 	if err != nil {
 		return err
@@ -425,3 +425,13 @@ func (s session) store(c call) error {
 		attribute(pkcs11.CKA_VALUE, c.Certificate)})
 	return err
 }
+
+// The kinds of keys.
+const (
+	Plain     = "plain"
+	Fixed     = "fixed"     // not extractable
+	Protected = "protected" // not destroyable
+	Symmetric = "aes"
+	Frozen    = "frozen" // not modifiable
+	Master    = "master" // opens keys in escrow
+)

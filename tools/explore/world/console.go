@@ -1,4 +1,4 @@
-package explore
+package world
 
 import (
 	"crypto/tls"
@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// A page is what the console shows.
-type page struct{ path, text string }
+// A Page is what the console shows.
+type Page struct{ path, Text string }
 
 var markup = regexp.MustCompile(`(?s)^.*<main[^>]*>|<[^>]*>`)
 
 // transport returns the connections to the console, which trust the current owner.
-func (m *machine) transport() (*http.Transport, error) {
-	owner, err := os.ReadFile(m.path("data/owner.pem"))
+func (m *Machine) transport() (*http.Transport, error) {
+	owner, err := os.ReadFile(m.Path("data/owner.pem"))
 	if err == nil && string(owner) != m.https.owner {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(owner)
@@ -31,17 +31,17 @@ func (m *machine) transport() (*http.Transport, error) {
 	return m.https.transport, err
 }
 
-// browse gets a page in a person's browser, or sends a form.
-func (m *machine) browse(person, path string, form url.Values) (page, error) {
+// Browse gets a page in a person's browser, or sends a form.
+func (m *Machine) Browse(person, path string, form url.Values) (Page, error) {
 	transport, err := m.transport()
 	if err != nil {
-		return page{}, err
+		return Page{}, err
 	}
 	if m.sessions[person] == nil {
 		m.sessions[person], _ = cookiejar.New(nil) // it never fails
 	}
 
-	browser := &http.Client{Timeout: commandLimit, Jar: m.sessions[person], Transport: transport}
+	browser := &http.Client{Timeout: CommandLimit, Jar: m.sessions[person], Transport: transport}
 	var r *http.Response
 	if form == nil {
 		r, err = browser.Get(m.console + path)
@@ -49,28 +49,28 @@ func (m *machine) browse(person, path string, form url.Values) (page, error) {
 		r, err = browser.PostForm(m.console+path, form)
 	}
 	if err != nil {
-		return page{}, err
+		return Page{}, err
 	}
 	defer r.Body.Close()
 
 	body, err := io.ReadAll(r.Body)
-	p := page{r.Request.URL.Path, strings.Join(strings.Fields(markup.ReplaceAllString(string(body), " ")), " ")}
+	p := Page{r.Request.URL.Path, strings.Join(strings.Fields(markup.ReplaceAllString(string(body), " ")), " ")}
 	switch {
 	case err != nil || r.StatusCode == http.StatusOK:
 		return p, err
-	case r.StatusCode >= http.StatusInternalServerError || uncertain.MatchString(p.text):
-		return p, fmt.Errorf("%s on %s: %s: %.300s", path, m.name, r.Status, p.text)
+	case r.StatusCode >= http.StatusInternalServerError || uncertain.MatchString(p.Text):
+		return p, fmt.Errorf("%s on %s: %s: %.300s", path, m.Name, r.Status, p.Text)
 	}
-	return p, refusal(fmt.Sprintf("%s: %.300s", r.Status, p.text))
+	return p, Refusal(fmt.Sprintf("%s: %.300s", r.Status, p.Text))
 }
 
-// visit is browse for a person who logs in if necessary.
-func (w *world) visit(m *machine, name, path string, form url.Values) (page, error) {
-	p, err := m.browse(name, "/account", nil)
+// Visit is browse for a person who logs in if necessary.
+func (w *World) Visit(m *Machine, name, path string, form url.Values) (Page, error) {
+	p, err := m.Browse(name, "/account", nil)
 	if err != nil || p.path != "/account" {
-		if _, err := m.browse(name, "/login", url.Values{"name": {name}, "password": {w.people[name].password}}); err != nil {
-			return page{}, fmt.Errorf("%s cannot log in on %s: %v", name, m.name, err)
+		if _, err := m.Browse(name, "/login", url.Values{"name": {name}, "password": {w.People[name].Password}}); err != nil {
+			return Page{}, fmt.Errorf("%s cannot log in on %s: %v", name, m.Name, err)
 		}
 	}
-	return m.browse(name, path, form)
+	return m.Browse(name, path, form)
 }

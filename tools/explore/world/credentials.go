@@ -1,4 +1,4 @@
-package explore
+package world
 
 import (
 	"bytes"
@@ -14,99 +14,101 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
 )
 
-// A credential is a secret that Keyferry has issued. Credentials are not part of the record, which a forced recovery rolls back: one that
+// A Credential is a secret that Keyferry has issued. Credentials are not part of the record, which a forced recovery rolls back: one that
 // has ended must stay ended, even on a node that has missed its end.
-type credential struct {
+type Credential struct {
 	owner string // a signing client, or the account of an API token
-	token string
-	agent *agent   // instead of a token
+	Token string
+	Agent *Agent   // instead of a token
 	pin   *nodePIN // instead of both
-	ended string   // how it has ended, such as "revoked"; empty while it may work
+	Ended string   // how it has ended, such as "revoked"; empty while it may work
 }
 
-func (c *credential) isAPIToken() bool { return c.owner == staff }
+func (c *Credential) IsAPIToken() bool { return c.owner == Staff }
 
-func (c *credential) usesModule() bool { return c.agent != nil || c.pin != nil }
+func (c *Credential) UsesModule() bool { return c.Agent != nil || c.pin != nil }
 
-func (c *credential) String() string {
+func (c *Credential) String() string {
 	switch {
 	case c.pin != nil:
 		return "the PIN of the client " + c.owner
-	case c.agent != nil:
+	case c.Agent != nil:
 		return "the machine of the client " + c.owner
-	case c.isAPIToken():
+	case c.IsAPIToken():
 		return "an API token of " + c.owner
 	}
 	return "the token of the client " + c.owner
 }
 
-func (c *credential) end(how string) {
-	if c.ended == "" {
-		c.ended = how
+func (c *Credential) End(how string) {
+	if c.Ended == "" {
+		c.Ended = how
 	}
 }
 
-// secret matches access tokens, API tokens and enrollment codes.
-var secret = regexp.MustCompile(`kf[sac]_[\w-]+`)
+// Secret matches access tokens, API tokens and enrollment codes.
+var Secret = regexp.MustCompile(`kf[sac]_[\w-]+`)
 
-// keep adds the credential that a command has printed to those that try to sign. It uses an enrollment code on a new machine.
-func (w *world) keep(issuer *machine, owner, printed string) (c *credential, err error) {
-	if owner == local {
+// Keep adds the credential that a command has printed to those that try to sign. It uses an enrollment code on a new machine.
+func (w *World) Keep(issuer *Machine, owner, printed string) (c *Credential, err error) {
+	if owner == Local {
 		return w.keepPIN(issuer, printed)
 	}
 
-	c = &credential{owner: owner, token: secret.FindString(printed)}
-	if c.token == "" {
+	c = &Credential{owner: owner, Token: Secret.FindString(printed)}
+	if c.Token == "" {
 		return nil, fmt.Errorf("no credential for %s is in %q", owner, printed)
 	}
-	if strings.HasPrefix(c.token, "kfc_") {
-		if c.agent, err = w.startAgent(owner, c.token, strings.Contains(printed, "keyferry-client credential")); err != nil {
+	if strings.HasPrefix(c.Token, "kfc_") {
+		if c.Agent, err = w.startAgent(owner, c.Token, strings.Contains(printed, "keyferry-client credential")); err != nil {
 			return nil, err
 		}
 	}
-	w.credentials = append(w.credentials, c)
+	w.Credentials = append(w.Credentials, c)
 	return c, nil
 }
 
-// An agent is the machine of a PKCS#11 client.
-type agent struct {
-	*process
+// An Agent is the machine of a PKCS#11 client.
+type Agent struct {
+	*Process
 	socket, pin string
 	dir         string
-	nodes       []*machine // those that it may have heard of
-	file        string     // the credential of replicas
-	replaced    bool       // the file has its second credential
+	Nodes       []*Machine // those that it may have heard of
+	File        string     // the credential of replicas
+	Replaced    bool       // the file has its second credential
 }
 
-// knows reports whether the agent may have heard of one of some nodes.
-func (a *agent) knows(nodes []*machine) bool {
-	return a.running() && slices.ContainsFunc(nodes, func(m *machine) bool { return slices.Contains(a.nodes, m) })
+// Knows reports whether the agent may have heard of one of some nodes.
+func (a *Agent) Knows(nodes []*Machine) bool {
+	return a.Running() && slices.ContainsFunc(nodes, func(m *Machine) bool { return slices.Contains(a.Nodes, m) })
 }
 
-func (w *world) startAgent(name, code string, replicas bool) (*agent, error) {
-	dir, err := os.MkdirTemp(w.dir, name+"-")
+func (w *World) startAgent(name, code string, replicas bool) (*Agent, error) {
+	dir, err := os.MkdirTemp(w.Dir, name+"-")
 	if err != nil {
 		return nil, err
 	}
 
-	a := &agent{nodes: slices.Clone(w.members)}
+	a := &Agent{Nodes: slices.Clone(w.Members)}
 	args := []string{"enroll", "--dir", dir}
 	if replicas {
-		a.file = filepath.Join(dir, "credential.json")
-		args = []string{"credential", "create", a.file, "--end-current"}
+		a.File = filepath.Join(dir, "credential.json")
+		args = []string{"credential", "create", a.File, "--end-current"}
 	}
-	if a.pin, err = w.redeem(name, code, args...); err != nil {
+	if a.pin, err = w.Redeem(name, code, args...); err != nil {
 		return nil, err
 	}
-	return a, w.runAgent(a, dir)
+	return a, w.RunAgent(a, dir)
 }
 
-// redeem gives an enrollment code to a command of keyferry-client, and returns the PIN that it shows.
-func (w *world) redeem(name, code string, args ...string) (pin string, err error) {
-	w.note("%s$ keyferry-client %s", name, strings.Join(args, " "))
-	cmd := exec.Command(w.program.beside("keyferry-client"), append(args, "-o", "json")...)
+// Redeem gives an enrollment code to a command of keyferry-client, and returns the PIN that it shows.
+func (w *World) Redeem(name, code string, args ...string) (pin string, err error) {
+	w.Note("%s$ keyferry-client %s", name, strings.Join(args, " "))
+	cmd := exec.Command(w.Program.beside("keyferry-client"), append(args, "-o", "json")...)
 	cmd.Stdin = strings.NewReader(code + "\n")
 	printed, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -117,37 +119,37 @@ func (w *world) redeem(name, code string, args ...string) (pin string, err error
 	return enrolled.PIN, err
 }
 
-// runAgent starts the process of an agent, with its socket and its log beside dir.
-func (w *world) runAgent(a *agent, dir string) (err error) {
+// RunAgent starts the process of an agent, with its socket and its log beside dir.
+func (w *World) RunAgent(a *Agent, dir string) (err error) {
 	source := "--dir=" + dir
-	if a.file != "" {
-		source = "--credential=" + a.file
+	if a.File != "" {
+		source = "--credential=" + a.File
 	}
 	a.dir = dir
 	a.socket = dir + ".sock"
-	if a.process, err = startProcess(dir+".log", w.program.beside("keyferry-client"), "agent", source, "--socket", a.socket); err != nil {
+	if a.Process, err = startProcess(dir+".log", w.Program.beside("keyferry-client"), "agent", source, "--socket", a.socket); err != nil {
 		return err
 	}
-	if err = w.eventually(func() error { _, err := os.Stat(a.socket); return err }); err != nil {
-		a.kill()
+	if err = w.Eventually(func() error { _, err := os.Stat(a.socket); return err }); err != nil {
+		a.Kill()
 	}
 	return err
 }
 
-// stopAgents switches off the machines of all clients. They trust only the nodes and the owner that they know.
-func (w *world) stopAgents() {
-	for _, c := range w.credentials {
-		if c.agent != nil {
-			c.agent.kill()
+// StopAgents switches off the machines of all clients. They trust only the nodes and the owner that they know.
+func (w *World) StopAgents() {
+	for _, c := range w.Credentials {
+		if c.Agent != nil {
+			c.Agent.Kill()
 		}
 	}
 }
 
-func (w *world) callAgent(a *agent, limit time.Duration, c call) (answer, error) {
+func (w *World) CallAgent(a *Agent, limit time.Duration, c p11child.Call) (p11child.Answer, error) {
 	c.Codes = []string{a.pin}
-	answers, err := usePKCS11(limit, w.program.beside("keyferry-pkcs11.so"), "KEYFERRY_CLIENT_SOCKET="+a.socket, c)
+	answers, err := UsePKCS11(limit, w.Program.beside("keyferry-pkcs11.so"), "KEYFERRY_CLIENT_SOCKET="+a.socket, c)
 	if err != nil {
-		return answer{}, err
+		return p11child.Answer{}, err
 	}
 	return answers[0], nil
 }
@@ -157,21 +159,23 @@ const attemptLimit = 3 * time.Second
 
 // A use is a signature that a credential has got.
 type use struct {
-	by  *credential
-	key *key
-	on  *machine // the node that was asked, or that has the program; nil for the machine of a client
+	by  *Credential
+	key *Key
+	on  *Machine // the node that was asked, or that has the program; nil for the machine of a client
 }
 
 // attempt tries to sign with each key, and returns what has worked. A signature counts for the key that verifies it.
-func (w *world) attempt(c *credential) (uses []use) {
-	add := func(on *machine, signature []byte) {
-		if k := w.find(func(k *key) bool { return len(signature) > 0 && k.kind != master && verifies(k.public, signature) }); k != nil {
+func (w *World) attempt(c *Credential) (uses []use) {
+	add := func(on *Machine, signature []byte) {
+		if k := w.Find(func(k *Key) bool {
+			return len(signature) > 0 && k.Kind != p11child.Master && verifies(k.Public, signature)
+		}); k != nil {
 			uses = append(uses, use{c, k, on})
 		}
 	}
 
-	if c.agent != nil {
-		for _, k := range w.attemptWithModule(c.agent) {
+	if c.Agent != nil {
+		for _, k := range w.attemptWithModule(c.Agent) {
 			add(nil, k.Signature)
 		}
 		return uses
@@ -186,11 +190,11 @@ func (w *world) attempt(c *credential) (uses []use) {
 		return uses
 	}
 
-	for _, m := range w.running() {
-		for _, k := range w.keys {
-			if len(w.holders(k)) > 0 {
-				add(m, m.sign(c.token, k.fingerprint))
-				add(m, m.sign(c.token, k.label))
+	for _, m := range w.Running() {
+		for _, k := range w.Keys {
+			if len(w.Holders(k)) > 0 {
+				add(m, m.Sign(c.Token, k.Fingerprint))
+				add(m, m.Sign(c.Token, k.Label))
 			}
 		}
 	}
@@ -198,26 +202,26 @@ func (w *world) attempt(c *credential) (uses []use) {
 	return uses
 }
 
-func (w *world) attemptWithModule(a *agent) []foundKey {
-	if !a.knows(w.running()) {
+func (w *World) attemptWithModule(a *Agent) []p11child.FoundKey {
+	if !a.Knows(w.Running()) {
 		return nil
 	}
-	found, _ := w.callAgent(a, attemptLimit, call{}) // only signatures count
+	found, _ := w.CallAgent(a, attemptLimit, p11child.Call{}) // only signatures count
 	if len(found.Keys) > 0 {
-		a.nodes = slices.Clone(w.members)
+		a.Nodes = slices.Clone(w.Members)
 	}
 	return found.Keys
 }
 
-// sign requests a signature of the challenge over HTTPS. It returns nil if there is none.
-func (m *machine) sign(token, key string) []byte {
+// Sign requests a signature of the challenge over HTTPS. It returns nil if there is none.
+func (m *Machine) Sign(token, key string) []byte {
 	var signed struct{ Signature []byte }
-	m.present(token, "/sign", map[string]any{"key": key, "mechanism": "ecdsa-raw", "hash": "sha256", "digest": challenge[:]}, &signed)
+	m.Present(token, "/sign", map[string]any{"key": key, "mechanism": "ecdsa-raw", "hash": "sha256", "digest": p11child.Challenge[:]}, &signed)
 	return signed.Signature
 }
 
-// present calls the API over HTTPS with a token. Without a request, it reads.
-func (m *machine) present(token, path string, request, result any) error {
+// Present calls the API over HTTPS with a token. Without a request, it reads.
+func (m *Machine) Present(token, path string, request, result any) error {
 	method := http.MethodGet
 	body := []byte(nil)
 	if request != nil {
@@ -232,7 +236,7 @@ func (m *machine) present(token, path string, request, result any) error {
 	}
 
 	r.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
-	response, err := (&http.Client{Timeout: commandLimit, Transport: transport}).Do(r)
+	response, err := (&http.Client{Timeout: CommandLimit, Transport: transport}).Do(r)
 	if err != nil {
 		return err
 	}
@@ -242,7 +246,7 @@ func (m *machine) present(token, path string, request, result any) error {
 		return err
 	}
 	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusCreated {
-		return refusal(fmt.Sprintf("%s: %.300s", response.Status, body))
+		return Refusal(fmt.Sprintf("%s: %.300s", response.Status, body))
 	}
 	return json.Unmarshal(body, result)
 }

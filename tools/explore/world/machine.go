@@ -1,4 +1,4 @@
-package explore
+package world
 
 import (
 	"context"
@@ -10,31 +10,32 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 )
 
 const (
-	softHSM      = "/usr/lib/softhsm/libsofthsm2.so"
-	commandLimit = 3 * time.Minute
+	SoftHSM      = "/usr/lib/softhsm/libsofthsm2.so"
+	CommandLimit = 3 * time.Minute
 )
 
-// A machine is a node with its SoftHSM.
-type machine struct {
-	unread map[string]bool // slots that have stayed closed since a rollback or a return, so nobody knows what their tokens have
+// A Machine is a node with its SoftHSM.
+type Machine struct {
+	Unread map[string]bool // slots that have stayed closed since a rollback or a return, so nobody knows what their tokens have
 
-	name, dir string
-	peer      string // its address
+	Name, Dir string
+	Peer      string // its address
 	console   string // its URL
-	ahead     bool   // its clock is wrong from its next start
-	*process
+	Ahead     bool   // its clock is wrong from its next start
+	*Process
 
-	agent *process // for the client on the nodes; it keeps running while the daemon does not
+	Agent *Process // for the client on the nodes; it keeps running while the daemon does not
 
-	seats    map[string]*seat // by slot
-	removed  map[string]*seat // tokens that have left their slot
-	missed   *record          // the record when the machine stopped; it has missed all later changes
+	Seats    map[string]*Seat // by slot
+	Removed  map[string]*Seat // tokens that have left their slot
+	Missed   *Record          // the record when the machine stopped; it has missed all later changes
 	api      *http.Client
 	sessions map[string]http.CookieJar // by person
 
@@ -44,44 +45,44 @@ type machine struct {
 	}
 	tokens struct { // the last reading of its HSM
 		files [32]byte // their digest
-		slots map[string]token
+		slots map[string]Token
 	}
 }
 
-// A seat is the token of a machine in a slot.
-type seat struct {
-	mode, serial string // as Keyferry says
-	code         string // the last one that worked
-	closed       bool
-	wentBack     bool  // it was returned to a snapshot, and has not been open since
-	failed       bool  // the HSM does not show it
-	seen         token // its keys when it was last open
+// A Seat is the token of a machine in a slot.
+type Seat struct {
+	Mode, Serial string // as Keyferry says
+	Code         string // the last one that worked
+	Closed       bool
+	WentBack     bool  // it was returned to a snapshot, and has not been open since
+	Failed       bool  // the HSM does not show it
+	Seen         Token // its keys when it was last open
 }
 
-func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
+func (m *Machine) Path(name string) string { return filepath.Join(m.Dir, name) }
 
-func (m *machine) open(slot string) bool {
-	return m.running() && m.seats[slot] != nil && !m.seats[slot].closed
+func (m *Machine) Open(slot string) bool {
+	return m.Running() && m.Seats[slot] != nil && !m.Seats[slot].Closed
 }
 
-func (m *machine) holds(k *key) bool { return m.seats[k.slot] != nil && m.seats[k.slot].seen.has(k) }
+func (m *Machine) Holds(k *Key) bool { return m.Seats[k.Slot] != nil && m.Seats[k.Slot].Seen.Has(k) }
 
-func (m *machine) failed(slot string) bool { return m.seats[slot] != nil && m.seats[slot].failed }
+func (m *Machine) Failed(slot string) bool { return m.Seats[slot] != nil && m.Seats[slot].Failed }
 
-func (m *machine) shared(slot string) bool {
-	return m.seats[slot] != nil && m.seats[slot].mode == "shared"
+func (m *Machine) Shared(slot string) bool {
+	return m.Seats[slot] != nil && m.Seats[slot].Mode == "shared"
 }
 
-// here returns what a node says of its own token.
-func (m *machine) here(slot string) (ownToken, error) {
-	var l slotList
-	err := m.get("/slots", &l)
+// Here returns what a node says of its own token.
+func (m *Machine) Here(slot string) (OwnToken, error) {
+	var l SlotList
+	err := m.Get("/slots", &l)
 	for _, t := range l.Here {
 		if t.Label == slot {
 			return t, err
 		}
 	}
-	return ownToken{}, err
+	return OwnToken{}, err
 }
 
 const configuration = `name = %[1]q
@@ -106,61 +107,61 @@ directory = %q
 other_machine = true
 `
 
-// newMachine starts a daemon that belongs to no cluster, with an empty HSM.
-func (w *world) newMachine(name string) (*machine, error) {
-	dir, err := os.MkdirTemp(w.dir, name+"-")
+// NewMachine starts a daemon that belongs to no cluster, with an empty HSM.
+func (w *World) NewMachine(name string) (*Machine, error) {
+	dir, err := os.MkdirTemp(w.Dir, name+"-")
 	if err != nil {
 		return nil, err
 	}
 
-	peer, err := w.freeAddress()
+	peer, err := w.FreeAddress()
 	if err != nil {
 		return nil, err
 	}
 
-	console, err := w.freeAddress()
+	console, err := w.FreeAddress()
 	if err != nil {
 		return nil, err
 	}
 
-	m := &machine{name: name, dir: dir, peer: peer, console: "https://" + console, seats: map[string]*seat{}, removed: map[string]*seat{},
+	m := &Machine{Name: name, Dir: dir, Peer: peer, console: "https://" + console, Seats: map[string]*Seat{}, Removed: map[string]*Seat{},
 		sessions: map[string]http.CookieJar{}}
 	m.api = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", m.path("socket"))
+			return new(net.Dialer).DialContext(ctx, "unix", m.Path("socket"))
 		}}}
 
-	if err := prepareSoftHSM(dir); err != nil {
+	if err := PrepareSoftHSM(dir); err != nil {
 		return nil, err
 	}
-	if err := w.configure(m); err != nil {
+	if err := w.Configure(m); err != nil {
 		return nil, err
 	}
 
-	w.note("%s: a new machine with an empty HSM", name)
-	if err := w.start(m); err != nil {
-		m.kill()
+	w.Note("%s: a new machine with an empty HSM", name)
+	if err := w.Start(m); err != nil {
+		m.Kill()
 		return nil, err
 	}
 	return m, nil
 }
 
-func (w *world) configure(m *machine) error {
-	text := fmt.Appendf(nil, configuration, m.name, m.dir, m.peer, strings.TrimPrefix(m.console, "https://"), softHSM, w.share())
-	if !w.withoutNAS {
-		text = fmt.Appendf(text, destination, w.nas)
+func (w *World) Configure(m *Machine) error {
+	text := fmt.Appendf(nil, configuration, m.Name, m.Dir, m.Peer, strings.TrimPrefix(m.console, "https://"), SoftHSM, w.Share())
+	if !w.WithoutNAS {
+		text = fmt.Appendf(text, destination, w.NAS)
 	}
-	return os.WriteFile(m.path("keyferry.toml"), text, 0o600)
+	return os.WriteFile(m.Path("keyferry.toml"), text, 0o600)
 }
 
-func prepareSoftHSM(dir string) error {
+func PrepareSoftHSM(dir string) error {
 	if err := os.Mkdir(filepath.Join(dir, "tokens"), 0o700); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, "softhsm2.conf"), []byte("directories.tokendir = "+dir+"/tokens\nlog.level = ERROR\n"), 0o600)
 }
 
-func (w *world) freeAddress() (address string, err error) {
+func (w *World) FreeAddress() (address string, err error) {
 	for range 100 {
 		w.port++
 		address = fmt.Sprintf("%s:%d", w.host, w.port)
@@ -172,72 +173,72 @@ func (w *world) freeAddress() (address string, err error) {
 	return "", err
 }
 
-// start starts the daemon of a machine, and waits until it answers. Its manual slots are closed then.
-func (w *world) start(m *machine) error {
+// Start starts the daemon of a machine, and waits until it answers. Its manual slots are closed then.
+func (w *World) Start(m *Machine) error {
 	daemon, err := w.daemonOf(m)
 	if err != nil {
 		return err
 	}
 
-	if _, err := os.Stat(m.path("codes")); err != nil { // the machine has booted
-		m.agent.kill()
+	if _, err := os.Stat(m.Path("codes")); err != nil { // the machine has booted
+		m.Agent.Kill()
 	}
 
-	if m.ahead {
-		w.note("%s: the clock is %s ahead", m.name, clockError)
+	if m.Ahead {
+		w.Note("%s: the clock is %s ahead", m.Name, clockError)
 	}
-	w.note("%s$ systemctl start keyferry", m.name)
-	if m.process, err = startProcess(m.path("keyferry.log"), daemon, "serve", "--config", m.path("keyferry.toml")); err != nil {
+	w.Note("%s$ systemctl start keyferry", m.Name)
+	if m.Process, err = startProcess(m.Path("keyferry.log"), daemon, "serve", "--config", m.Path("keyferry.toml")); err != nil {
 		return err
 	}
-	for _, s := range m.seats {
-		s.closed = s.mode == "manual" || s.mode == "shared" || s.failed
+	for _, s := range m.Seats {
+		s.Closed = s.Mode == "manual" || s.Mode == "shared" || s.Failed
 	}
-	return w.eventually(func() error {
-		if err := m.get("/status", new(status)); err != nil {
-			return w.broken(notSettled, "%s does not start: %v", m.name, err)
+	return w.Eventually(func() error {
+		if err := m.Get("/status", new(Status)); err != nil {
+			return w.Broken(NotSettled, "%s does not start: %v", m.Name, err)
 		}
 		return nil
 	})
 }
 
-// stop ends the daemon of a machine, in good order or not.
-func (w *world) stop(m *machine, how string) error {
-	m.missed = w.clone()
+// Stop ends the daemon of a machine, in good order or not.
+func (w *World) Stop(m *Machine, how string) error {
+	m.Missed = w.Clone()
 	if how == "kill" {
-		w.note("%s$ systemctl kill --signal KILL keyferry", m.name)
-		m.kill()
+		w.Note("%s$ systemctl kill --signal KILL keyferry", m.Name)
+		m.Kill()
 		return nil
 	}
-	w.note("%s$ systemctl stop keyferry", m.name)
+	w.Note("%s$ systemctl stop keyferry", m.Name)
 	if !m.end(syscall.SIGTERM) {
-		return w.broken(notSettled, "%s does not stop", m.name)
+		return w.Broken(NotSettled, "%s does not stop", m.Name)
 	}
 	return nil
 }
 
-// kill kills the daemon, and waits for its HSM worker, which finishes its calls and then writes to the data directory.
-func (m *machine) kill() {
-	ran := m.running()
-	m.process.kill()
+// Kill kills the daemon, and waits for its HSM worker, which finishes its calls and then writes to the data directory.
+func (m *Machine) Kill() {
+	ran := m.Running()
+	m.Process.Kill()
 	if !ran {
 		return
 	}
 
-	lock, err := os.Open(m.path("data/module-softhsm.lock"))
+	lock, err := os.Open(m.Path("data/module-softhsm.lock"))
 	if err != nil {
 		return // it has started no worker
 	}
 	defer lock.Close()
-	for limit := time.Now().Add(commandLimit); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
+	for limit := time.Now().Add(CommandLimit); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
 		if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
 			return
 		}
 	}
 }
 
-// get reads from the API on the machine's socket.
-func (m *machine) get(path string, into any) error {
+// Get reads from the API on the machine's socket.
+func (m *Machine) Get(path string, into any) error {
 	r, err := m.api.Get("http://keyferry/api/v1" + path)
 	if err != nil {
 		return err
@@ -248,57 +249,62 @@ func (m *machine) get(path string, into any) error {
 		return err
 	}
 	if r.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: GET %s: %s", m.name, path, body)
+		return fmt.Errorf("%s: GET %s: %s", m.Name, path, body)
 	}
 	return json.Unmarshal(body, into)
 }
 
-// A process is a daemon or an agent. It is nil before its start.
-type process struct {
-	cmd   *exec.Cmd
+// A Process is a daemon or an agent. It is nil before its start.
+type Process struct {
+	Cmd   *exec.Cmd
 	ended chan struct{}
 	told  bool // it was sent a signal to end
 }
 
-func startProcess(log, path string, args ...string) (*process, error) {
+func startProcess(log, path string, args ...string) (*Process, error) {
 	f, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 
-	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{})}
-	p.cmd.Env = append(os.Environ(), externalAgent)
-	p.cmd.Stdout = f
-	p.cmd.Stderr = f
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
+	p := &Process{Cmd: exec.Command(path, args...), ended: make(chan struct{})}
+	p.Cmd.Env = append(os.Environ(), externalAgent)
+	p.Cmd.Stdout = f
+	p.Cmd.Stderr = f
+	p.Cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := p.Cmd.Start(); err != nil {
 		return nil, err
 	}
 
 	go func() {
-		p.cmd.Wait()
+		p.Cmd.Wait()
 		close(p.ended)
 	}()
 	return p, nil
 }
 
-// running reports whether the process should be running.
-func (p *process) running() bool { return p != nil && !p.told }
+// Running reports whether the process should be running.
+func (p *Process) Running() bool { return p != nil && !p.told }
 
-func (p *process) kill() { p.end(syscall.SIGKILL) }
+func (p *Process) Kill() { p.end(syscall.SIGKILL) }
 
 // end sends a signal, and reports whether the process has ended.
-func (p *process) end(signal syscall.Signal) bool {
+func (p *Process) end(signal syscall.Signal) bool {
 	if p == nil {
 		return true
 	}
 	p.told = true
-	p.cmd.Process.Signal(signal)
+	p.Cmd.Process.Signal(signal)
 	select {
 	case <-p.ended:
 		return true
-	case <-time.After(commandLimit):
+	case <-time.After(CommandLimit):
 		return false
 	}
+}
+
+// GiveUp returns the flag that the removal of a node with a shared token needs.
+func (m *Machine) GiveUp() string {
+	return fmt.Sprint("--give-up=", slices.ContainsFunc(SlotNames, m.Shared))
 }

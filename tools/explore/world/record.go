@@ -1,199 +1,206 @@
-package explore
+package world
 
 import (
 	"cmp"
+	"crypto/sha1"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
 )
 
-// The record is what the explorer has done to the cluster, and therefore expects of it.
-type record struct {
-	keys     []*key
-	slots    map[string]slotSettings
-	people   map[string]person
-	policies map[policy]bool // each needs one approval
-	clients  map[string]client
-	code     string // the current recovery code
-	card     string // the one that opens the keys in backups, if any
+// The Record is what the explorer has done to the cluster, and therefore expects of it.
+type Record struct {
+	Keys     []*Key
+	Slots    map[string]SlotSettings
+	People   map[string]Person
+	Policies map[Policy]bool // each needs one approval
+	Clients  map[string]Client
+	Code     string // the current recovery code
+	Card     string // the one that opens the keys in backups, if any
 
-	lockedOut bool // a person has knowingly taken something that the custodians need
+	LockedOut bool // a person has knowingly taken something that the custodians need
 }
 
-// A policy is that of a slot, or without one that of the cluster.
-type policy struct{ Act, Slot string }
+// A Policy is that of a slot, or without one that of the cluster.
+type Policy struct{ Act, Slot string }
 
-// args returns the arguments that name the policy in a command.
-func (p policy) args() []string {
+// Args returns the arguments that name the policy in a command.
+func (p Policy) Args() []string {
 	if p.Slot == "" {
 		return []string{p.Act}
 	}
 	return []string{p.Act, "--slot", p.Slot}
 }
 
-// covers reports whether a policy applies to an action in a slot.
-func (r *record) covers(act, slot string) bool {
-	return r.policies[policy{Act: act}] || r.policies[policy{act, slot}]
+// Covers reports whether a policy applies to an action in a slot.
+func (r *Record) Covers(act, slot string) bool {
+	return r.Policies[Policy{Act: act}] || r.Policies[Policy{act, slot}]
 }
 
-type slotSettings struct {
-	sync     string // how keys are copied: automatic, approval or manual
-	follows  bool   // if another program deletes a key from one token, the other nodes delete it too
-	limited  bool   // it allows only new CA keys
-	isolated bool
-	selected bool // only one account may work with it
-	seals    bool // it makes keys non-extractable once they are copied
+type SlotSettings struct {
+	Sync     string // how keys are copied: automatic, approval or manual
+	Follows  bool   // if another program deletes a key from one token, the other nodes delete it too
+	Limited  bool   // it allows only new CA keys
+	Isolated bool
+	Selected bool // only one account may work with it
+	Seals    bool // it makes keys non-extractable once they are copied
 }
 
-type person struct {
-	role     string
-	password string // empty while it is a temporary one
-	disabled bool
+type Person struct {
+	Role     string
+	Password string // empty while it is a temporary one
+	Disabled bool
 }
 
-// An entry is what programs find a key by: its label, its ID and its certificates. The copies of a key can have different entries for a
+// An Entry is what programs find a key by: its label, its ID and its certificates. The copies of a key can have different entries for a
 // while.
-type entry struct {
-	label, id string
-	certs     string // the SHA-256 of each certificate, sorted
+type Entry struct {
+	Label, ID string
+	Certs     string // the SHA-256 of each certificate, sorted
 }
 
-func (e entry) String() string {
-	return fmt.Sprintf("label %s, ID %s, certificates [%.16s] (%d)", e.label, e.id, e.certs, len(e.certs)/64)
+func (e Entry) String() string {
+	return fmt.Sprintf("label %s, ID %s, certificates [%.16s] (%d)", e.Label, e.ID, e.Certs, len(e.Certs)/64)
 }
 
-// An ending says who has decided that a key is no longer needed.
-type ending int
+// An Ending says who has decided that a key is no longer needed.
+type Ending int
 
 const (
-	notEnded ending = iota
-	byPerson
-	byClient
-	byPolicy // another program deleted it, and deletions follow
+	NotEnded Ending = iota
+	ByPerson
+	ByClient
+	ByPolicy // another program deleted it, and deletions follow
 )
 
-// The kinds of keys.
-const (
-	plain     = "plain"
-	fixed     = "fixed"     // not extractable
-	protected = "protected" // not destroyable
-	symmetric = "aes"
-	frozen    = "frozen" // not modifiable
-	master    = "master" // opens keys in escrow
-)
-
-// A key is what the explorer expects of one key. Steps refer to it by its number. Its stem, such as "key7", identifies it in Keyferry's
+// A Key is what the explorer expects of one key. Steps refer to it by its number. Its stem, such as "key7", identifies it in Keyferry's
 // messages even after a renaming.
-type key struct {
-	number      int
-	slot        string
-	kind        string
-	stem        string // each of its labels begins with this
-	alias       string // the stem of a label that it has taken over
-	shares      string // the stem of a label that it was created with while another key had it
-	use         string // its purpose; empty if nobody has decided it
-	wasCA       bool   // its purpose may have been "ca" before a person changed it, so a backup may have that stricter purpose
-	public      []byte // in PKIX form
-	fingerprint string
-	lastMode    string // that of the weakest token that had it, when the cluster last settled with a copy
-	entry
+type Key struct {
+	Number      int
+	Slot        string
+	Kind        string
+	Stem        string // each of its labels begins with this
+	Alias       string // the stem of a label that it has taken over
+	Shares      string // the stem of a label that it was created with while another key had it
+	Use         string // its purpose; empty if nobody has decided it
+	WasCA       bool   // its purpose may have been "ca" before a person changed it, so a backup may have that stricter purpose
+	Public      []byte // in PKIX form
+	Fingerprint string
+	LastMode    string // that of the weakest token that had it, when the cluster last settled with a copy
+	Entry
 
-	wraps    bool      // it is symmetric, and does nothing else
-	envelope *envelope // a data key that it has wrapped, with a ciphertext; see clientWrap
+	Wraps    bool               // it is symmetric, and does nothing else
+	Envelope *p11child.Envelope // a data key that it has wrapped, with a ciphertext; see explore.clientWrap
 
-	derives  bool // a client has created it with CKA_DERIVE
-	listed   bool // Keyferry has listed it
-	unsure   bool // its latest entry may be lost, so another one may become the current one
-	vanished bool // its last copy is gone, and nobody has decided that
-	deleted  bool // another program has deleted a copy
+	Derives  bool // a client has created it with CKA_DERIVE
+	Listed   bool // Keyferry has listed it
+	Unsure   bool // its latest entry may be lost, so another one may become the current one
+	Vanished bool // its last copy is gone, and nobody has decided that
+	Deleted  bool // another program has deleted a copy
 	unlisted bool // Keyferry did not list it when the cluster last settled, although a closed token may have it
 
 	hadCopy     bool // a working token had it when the cluster last settled
-	sealed      bool // its slot has made it non-extractable
-	sealAsked   bool // its client has asked for a non-extractable key, and is waiting for the sealing
-	waived      bool // a person has accepted it while it had no backup
-	waits       bool // a restore keeps it for a token that is guarded as well as those that had it
-	escrowed    bool
-	exported    bool
+	Sealed      bool // its slot has made it non-extractable
+	SealAsked   bool // its client has asked for a non-extractable key, and is waiting for the sealing
+	Waived      bool // a person has accepted it while it had no backup
+	Waits       bool // a restore keeps it for a token that is guarded as well as those that had it
+	Escrowed    bool
+	Exported    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them
 
-	certified bool   // it has had a certificate, and nobody has confirmed the loss of that certificate
+	Certified bool   // it has had a certificate, and nobody has confirmed the loss of that certificate
 	lostCerts string // its certificates before it became unsure; a client's order may still bring them to a closed token
 
-	placeholder string // the SHA-256 of the last one that it has got
-	subject     string // of its private key, in DER, as a client has set it; empty if none is promised
+	Placeholder string // the SHA-256 of the last one that it has got
+	Subject     string // of its private key, in DER, as a client has set it; empty if none is promised
 
-	lost, fallback entry // lost is its latest entry that no token has kept; fallback is the earlier entry that became current instead
+	Lost, Fallback Entry // lost is its latest entry that no token has kept; fallback is the earlier entry that became current instead
 
-	end     ending
-	mayEnd  ending // if an order to destroy it appears, this explains it
-	ordered bool   // an order to destroy it is in force
-	request string // the request to destroy it that waits for approval
+	End     Ending
+	MayEnd  Ending // if an order to destroy it appears, this explains it
+	Ordered bool   // an order to destroy it is in force
+	Request string // the request to destroy it that waits for approval
 
-	files          []string // the stored backups that Keyferry has named for it
-	tested, missed bool     // a drill with the current recovery code has verified it in its own slot (tested), or reported it as absent (missed)
-	opened         bool     // such a drill has verified it on any token
+	Files          []string // the stored backups that Keyferry has named for it
+	Tested, Missed bool     // a drill with the current recovery code has verified it in its own slot (tested), or reported it as absent (missed)
+	Opened         bool     // such a drill has verified it on any token
 }
 
-func (k *key) String() string {
-	return fmt.Sprintf("key %s (%.16s) of slot %s", k.label, k.fingerprint, k.slot)
+func (k *Key) String() string {
+	return fmt.Sprintf("key %s (%.16s) of slot %s", k.Label, k.Fingerprint, k.Slot)
 }
 
-func (k *key) hasStem(stem string) bool { return stem != "" && (stem == k.stem || stem == k.alias) }
+func (k *Key) hasStem(stem string) bool { return stem != "" && (stem == k.Stem || stem == k.Alias) }
 
-// isCalled reports whether one of the key's labels may have a stem.
-func (k *key) isCalled(stem string) bool { return k.hasStem(stem) || (stem != "" && stem == k.shares) }
+// IsCalled reports whether one of the key's labels may have a stem.
+func (k *Key) IsCalled(stem string) bool { return k.hasStem(stem) || (stem != "" && stem == k.Shares) }
 
-// expected reports whether Keyferry is responsible for the key.
-func (k *key) expected() bool { return k.listed && k.end == notEnded }
+// Expected reports whether Keyferry is responsible for the key.
+func (k *Key) Expected() bool { return k.Listed && k.End == NotEnded }
 
-// usable reports whether the key is expected, and on some token.
-func (k *key) usable() bool { return k.expected() && !k.vanished }
+// Usable reports whether the key is expected, and on some token.
+func (k *Key) Usable() bool { return k.Expected() && !k.Vanished }
 
-// stays reports whether the key is not extractable, and so cannot be copied to another token.
-func (k *key) stays() bool { return k.kind == fixed || k.sealed }
+// Stays reports whether the key is not extractable, and so cannot be copied to another token.
+func (k *Key) Stays() bool { return k.Kind == p11child.Fixed || k.Sealed }
 
-// revive records that a copy of a key is back, possibly with an earlier entry.
-func (k *key) revive() {
-	k.end = notEnded
-	k.mayEnd = notEnded
-	k.ordered = false
-	k.vanished = false
-	k.deleted = false
-	k.unsure = true
-	k.subject = "" // the copy may be older than the change
+// Revive records that a copy of a key is back, possibly with an earlier entry.
+func (k *Key) Revive() {
+	k.End = NotEnded
+	k.MayEnd = NotEnded
+	k.Ordered = false
+	k.Vanished = false
+	k.Deleted = false
+	k.Unsure = true
+	k.Subject = "" // the copy may be older than the change
 }
 
-func (r *record) key(number int) *key {
-	return r.find(func(k *key) bool { return k.number == number })
+func (r *Record) Key(number int) *Key {
+	return r.Find(func(k *Key) bool { return k.Number == number })
 }
 
-func (r *record) find(is func(*key) bool) *key {
-	if i := slices.IndexFunc(r.keys, is); i >= 0 {
-		return r.keys[i]
+func (r *Record) Find(is func(*Key) bool) *Key {
+	if i := slices.IndexFunc(r.Keys, is); i >= 0 {
+		return r.Keys[i]
 	}
 	return nil
 }
 
-// twin returns another expected key that has had the same names. No token can take both.
-func (r *record) twin(k *key) *key {
-	return r.find(func(o *key) bool { return o != k && o.expected() && (k.hasStem(o.stem) || k.hasStem(o.alias)) })
+// Twin returns another expected key that has had the same names. No token can take both.
+func (r *Record) Twin(k *Key) *Key {
+	return r.Find(func(o *Key) bool { return o != k && o.Expected() && (k.hasStem(o.Stem) || k.hasStem(o.Alias)) })
 }
 
 // putSlot sets a slot as Keyferry lists it.
-func (r *record) putSlot(s listedSlot) {
-	r.slots[s.Label] = slotSettings{sync: cmp.Or(s.Sync.Mode, "manual"), follows: s.Sync.Deletions > 0, seals: s.Sync.Seal, isolated: s.Isolated,
-		limited: slices.Contains(s.protections(), "purposes without other"), selected: s.Partition.Accounts == "selected"}
+func (r *Record) putSlot(s ListedSlot) {
+	r.Slots[s.Label] = SlotSettings{Sync: cmp.Or(s.Sync.Mode, "manual"), Follows: s.Sync.Deletions > 0, Seals: s.Sync.Seal, Isolated: s.Isolated,
+		Limited: slices.Contains(s.protections(), "purposes without other"), Selected: s.Partition.Accounts == "selected"}
 	for _, p := range s.Policies {
-		r.policies[p] = true
+		r.Policies[p] = true
 	}
 }
 
-func (r *record) clone() *record {
-	c := &record{slots: maps.Clone(r.slots), people: maps.Clone(r.people), policies: maps.Clone(r.policies), clients: maps.Clone(r.clients),
-		code: r.code, card: r.card, lockedOut: r.lockedOut}
-	for _, k := range r.keys {
-		c.keys = append(c.keys, new(*k))
+func (r *Record) Clone() *Record {
+	c := &Record{Slots: maps.Clone(r.Slots), People: maps.Clone(r.People), Policies: maps.Clone(r.Policies), Clients: maps.Clone(r.Clients),
+		Code: r.Code, Card: r.Card, LockedOut: r.LockedOut}
+	for _, k := range r.Keys {
+		c.Keys = append(c.Keys, new(*k))
 	}
 	return c
+}
+
+func (k *Key) LacksCertificate() bool { return k.Certified && k.Certs == "" }
+
+func (k *Key) HasRealCertificate() bool { return k.Certs != "" && k.Certs != k.Placeholder }
+
+// HasIssuerID reports whether the key's ID also finds an issuer's certificate, which a client cannot rename. Other IDs are short.
+func (k *Key) HasIssuerID() bool { return len(k.ID) == 2*sha1.Size }
+
+// NamedIn reports whether one of the texts has a label of the key, or its fingerprint.
+func (k *Key) NamedIn(texts ...string) bool {
+	text := strings.Join(texts, " ")
+	return mentions(text, k) || strings.Contains(text, k.Fingerprint[:16])
 }

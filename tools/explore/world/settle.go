@@ -1,16 +1,18 @@
-package explore
+package world
 
 import (
 	"errors"
 	"maps"
 	"os"
 	"slices"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
 )
 
-// settle waits until the cluster has settled: all promises hold in two views in a row, and the audit log has not grown in between.
+// Settle waits until the cluster has settled: all promises hold in two views in a row, and the audit log has not grown in between.
 // Views are compared with the tokens and the record, so one that is out of date does not pass.
-func (w *world) settle() error {
-	var v *view
+func (w *World) Settle() error {
+	var v *View
 	look := func() (err error) {
 		if v, err = w.observe(); err != nil {
 			return err
@@ -25,7 +27,7 @@ func (w *world) settle() error {
 		return nil
 	}
 
-	err := w.eventually(func() error {
+	err := w.Eventually(func() error {
 		if err := look(); err != nil {
 			return err
 		}
@@ -33,157 +35,157 @@ func (w *world) settle() error {
 		if err := look(); err != nil || v.audit[0] == before {
 			return err
 		}
-		return w.broken(notSettled, "the audit log keeps growing: %s", v.audit[0].Act)
+		return w.Broken(NotSettled, "the audit log keeps growing: %s", v.audit[0].Act)
 	})
 	if err != nil {
 		return err
 	}
 
-	unsure := slices.DeleteFunc(slices.Clone(w.keys), func(k *key) bool { return !k.unsure })
+	unsure := slices.DeleteFunc(slices.Clone(w.Keys), func(k *Key) bool { return !k.Unsure })
 	w.conclude(v)
 
 	// Nothing was required of the copies of an unsure key, so they may still be on their way.
-	if slices.ContainsFunc(unsure, func(k *key) bool { return !k.unsure }) {
-		return w.settle()
+	if slices.ContainsFunc(unsure, func(k *Key) bool { return !k.Unsure }) {
+		return w.Settle()
 	}
 	return nil
 }
 
 // learn records what Keyferry decides itself, and what is true even in a view that is out of date.
-func (w *world) learn(v *view) {
-	for _, k := range w.keys {
-		if k.end == byPolicy && slices.ContainsFunc(w.holders(k), func(m *machine) bool { return w.reveals(m, k) }) {
-			k.revive() // it counts as created again, which ends a followed deletion
+func (w *World) learn(v *View) {
+	for _, k := range w.Keys {
+		if k.End == ByPolicy && slices.ContainsFunc(w.Holders(k), func(m *Machine) bool { return w.reveals(m, k) }) {
+			k.Revive() // it counts as created again, which ends a followed deletion
 		}
 
 		if v.signs(k) {
-			k.listed = true
-			if (k.vanished || k.end != notEnded) && !k.ordered {
-				k.revive()
+			k.Listed = true
+			if (k.Vanished || k.End != NotEnded) && !k.Ordered {
+				k.Revive()
 			}
 		}
 
-		if holders := w.holders(k); len(holders) > 0 && k.kind != fixed {
-			k.sealed = slices.ContainsFunc(holders, func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].sealed })
+		if holders := w.Holders(k); len(holders) > 0 && k.Kind != p11child.Fixed {
+			k.Sealed = slices.ContainsFunc(holders, func(m *Machine) bool { return m.Seats[k.Slot].Seen[k.Fingerprint].Sealed })
 		}
-		if k.deleted && !k.vanished && w.slots[k.slot].follows && k.mayEnd == notEnded {
-			k.mayEnd = byPolicy
+		if k.Deleted && !k.Vanished && w.Slots[k.Slot].Follows && k.MayEnd == NotEnded {
+			k.MayEnd = ByPolicy
 		}
-		if k.mayEnd != notEnded && !k.ordered && v.listsDestroyed(k) {
-			k.end = k.mayEnd
-			k.ordered = true
+		if k.MayEnd != NotEnded && !k.Ordered && v.ListsDestroyed(k) {
+			k.End = k.MayEnd
+			k.Ordered = true
 		}
-		if b := v.backup(k).Backup; b.File != "" && !b.Local && !slices.Contains(k.files, b.File) {
-			k.files = append(slices.Clone(k.files), b.File)
+		if b := v.Backup(k).Backup; b.File != "" && !b.Local && !slices.Contains(k.Files, b.File) {
+			k.Files = append(slices.Clone(k.Files), b.File)
 		}
 	}
 }
 
 // reveals reports whether m has just opened a token with a copy of k that Keyferry did not know of.
-func (w *world) reveals(m *machine, k *key) bool {
-	r, _ := w.last.row(k)
-	return m.unread[k.slot] && m.open(k.slot) && !slices.Contains(r.Holders, m.name)
+func (w *World) reveals(m *Machine, k *Key) bool {
+	r, _ := w.Last.Row(k)
+	return m.Unread[k.Slot] && m.Open(k.Slot) && !slices.Contains(r.Holders, m.Name)
 }
 
 // conclude records what is certain only once the cluster has settled.
-func (w *world) conclude(v *view) {
-	w.last = v
-	w.mark = v.audit[0]
-	w.changes = nil
-	w.named = ""
-	w.faulted = false
-	w.wiped = place{}
-	for _, m := range w.members {
-		maps.DeleteFunc(m.unread, func(slot string, _ bool) bool { return m.open(slot) })
+func (w *World) conclude(v *View) {
+	w.Last = v
+	w.Mark = v.audit[0]
+	w.Changes = nil
+	w.Named = ""
+	w.Faulted = false
+	w.Wiped = Place{}
+	for _, m := range w.Members {
+		maps.DeleteFunc(m.Unread, func(slot string, _ bool) bool { return m.Open(slot) })
 	}
 
-	for _, k := range w.keys {
+	for _, k := range w.Keys {
 		w.tighten(k)
-		_, listed := v.row(k)
-		k.hadCopy = len(w.copies(k)) > 0
+		_, listed := v.Row(k)
+		k.hadCopy = len(w.Copies(k)) > 0
 		k.unlisted = !listed
-		k.certified = k.certified || k.certs != ""
-		s, _ := v.slot(w.first(), k.slot)
+		k.Certified = k.Certified || k.Certs != ""
+		s, _ := v.slot(w.First(), k.Slot)
 		if v.signs(k) {
 			k.protections = s.protections()
 		}
 
-		holders := w.holders(k)
+		holders := w.Holders(k)
 		if len(holders) > 0 {
-			k.lastMode = weakestMode(holders, k.slot)
+			k.LastMode = WeakestMode(holders, k.Slot)
 		}
 
 		switch {
-		case !k.expected():
+		case !k.Expected():
 		case len(holders) == 0:
-			k.vanished = true
-		case k.unsure:
-			k.lostCerts = k.certs
-			if kept := holders[0].seats[k.slot].seen[k.fingerprint].entry; kept != k.entry {
-				k.lost = k.entry
-				k.fallback = kept
-				k.entry = kept
+			k.Vanished = true
+		case k.Unsure:
+			k.lostCerts = k.Certs
+			if kept := holders[0].Seats[k.Slot].Seen[k.Fingerprint].Entry; kept != k.Entry {
+				k.Lost = k.Entry
+				k.Fallback = kept
+				k.Entry = kept
 			}
-			k.unsure = false
-			w.doubt(k)
+			k.Unsure = false
+			w.Doubt(k)
 		}
 	}
 
-	for _, name := range w.storedFiles() {
-		w.stored[name] = true
+	for _, name := range w.StoredFiles() {
+		w.Stored[name] = true
 	}
 }
 
-// checkMembers checks that a node has a quorum and a running leader, and knows which members are running.
-func (w *world) checkMembers(m *machine, s status) error {
-	if !s.Quorum || len(s.Nodes) != len(w.members) {
-		return w.broken(notSettled, "%s lists %d of %d nodes, and its quorum is %t", m.name, len(s.Nodes), len(w.members), s.Quorum)
+// CheckMembers checks that a node has a quorum and a running leader, and knows which members are running.
+func (w *World) CheckMembers(m *Machine, s Status) error {
+	if !s.Quorum || len(s.Nodes) != len(w.Members) {
+		return w.Broken(NotSettled, "%s lists %d of %d nodes, and its quorum is %t", m.Name, len(s.Nodes), len(w.Members), s.Quorum)
 	}
-	if leader := w.member(s.Leader); leader == nil || !leader.running() {
-		return w.broken(notSettled, "%s has the leader %q", m.name, s.Leader)
+	if leader := w.Member(s.Leader); leader == nil || !leader.Running() {
+		return w.Broken(NotSettled, "%s has the leader %q", m.Name, s.Leader)
 	}
 	for _, n := range s.Nodes {
-		if o := w.member(n.Name); o == nil || n.Answers != o.running() || n.Status != "connected" || !n.Voter {
-			return w.broken(notSettled, "%s says of another node: %+v", m.name, n)
+		if o := w.Member(n.Name); o == nil || n.Answers != o.Running() || n.Status != "connected" || !n.Voter {
+			return w.Broken(NotSettled, "%s says of another node: %+v", m.Name, n)
 		}
 	}
 	return nil
 }
 
 // learnClosed records the slots that a restore has closed again on a node, as it does when its checklist is finished.
-func (w *world) learnClosed(m *machine, l slotList) {
+func (w *World) learnClosed(m *Machine, l SlotList) {
 	for _, here := range l.Here {
-		s := m.seats[here.Label]
-		if s != nil && w.restored && here.ClosedBy != "" {
-			s.closed = true
+		s := m.Seats[here.Label]
+		if s != nil && w.Restored && here.ClosedBy != "" {
+			s.Closed = true
 		}
 	}
 }
 
 // checkSeats checks that a node knows which slots are open, on itself and on the others.
-func (w *world) checkSeats(m *machine, l slotList) error {
-	if len(l.Here) != len(m.seats) {
-		return w.broken(notSettled, "%s has %d slots instead of %d", m.name, len(l.Here), len(m.seats))
+func (w *World) checkSeats(m *Machine, l SlotList) error {
+	if len(l.Here) != len(m.Seats) {
+		return w.Broken(NotSettled, "%s has %d slots instead of %d", m.Name, len(l.Here), len(m.Seats))
 	}
 
 	for _, here := range l.Here {
-		s := m.seats[here.Label]
-		if s != nil && !s.failed && (here.State == "failed" || (here.Mode == "generated" && here.State != "active")) {
-			return w.broken(tokenLost, "slot %s on %s: %s", here.Label, m.name, here.Reason)
+		s := m.Seats[here.Label]
+		if s != nil && !s.Failed && (here.State == "failed" || (here.Mode == "generated" && here.State != "active")) {
+			return w.Broken(TokenLost, "slot %s on %s: %s", here.Label, m.Name, here.Reason)
 		}
-		if s == nil || s.closed == (here.State == "active") {
-			return w.broken(notSettled, "slot %s is %s on %s", here.Label, here.State, m.name)
+		if s == nil || s.Closed == (here.State == "active") {
+			return w.Broken(NotSettled, "slot %s is %s on %s", here.Label, here.State, m.Name)
 		}
-		s.serial = here.Serial
-		if s.mode != "kept" || here.Mode != "manual" { // a kept code is listed as manual
-			s.mode = here.Mode
+		s.Serial = here.Serial
+		if s.Mode != "kept" || here.Mode != "manual" { // a kept code is listed as manual
+			s.Mode = here.Mode
 		}
 	}
 
 	for _, slot := range l.Slots {
-		for _, o := range w.running() {
-			if s := slot.Seats[o.name]; o.open(slot.Label) != (s.State == "active" && s.Receiver != "") {
-				return w.broken(notSettled, "%s says that slot %s is %q on %s", m.name, slot.Label, s.State, o.name)
+		for _, o := range w.Running() {
+			if s := slot.Seats[o.Name]; o.Open(slot.Label) != (s.State == "active" && s.Receiver != "") {
+				return w.Broken(NotSettled, "%s says that slot %s is %q on %s", m.Name, slot.Label, s.State, o.Name)
 			}
 		}
 	}
@@ -191,72 +193,84 @@ func (w *world) checkSeats(m *machine, l slotList) error {
 }
 
 // checkCopies checks that Keyferry lists what the open tokens hold, and has nothing left to do on them.
-func (w *world) checkCopies(v *view) error {
+func (w *World) checkCopies(v *View) error {
 	for at, t := range v.tokens {
 		for fingerprint, h := range t {
-			if w.find(func(k *key) bool { return k.fingerprint == fingerprint }) != nil {
+			if w.Find(func(k *Key) bool { return k.Fingerprint == fingerprint }) != nil {
 				continue
 			}
-			if fingerprint == h.label {
-				return w.broken(presentDiffers, "key %s on %s does not sign for its public key", h.label, at.node)
+			if fingerprint == h.Label {
+				return w.Broken(PresentDiffers, "key %s on %s does not sign for its public key", h.Label, at.Node)
 			}
-			return errors.New("a step that was refused has left the key " + h.label)
+			return errors.New("a step that was refused has left the key " + h.Label)
 		}
 	}
 
-	for _, k := range w.keys {
-		r, _ := v.row(k)
-		source := slices.ContainsFunc(w.running(), func(m *machine) bool { return r.Nodes[m.name] == "present" })
-		for _, m := range w.running() {
-			has := m.holds(k)
-			state := r.Nodes[m.name]
-			sync := w.slots[k.slot].sync
+	for _, k := range w.Keys {
+		r, _ := v.Row(k)
+		source := slices.ContainsFunc(w.Running(), func(m *Machine) bool { return r.Nodes[m.Name] == "present" })
+		for _, m := range w.Running() {
+			has := m.Holds(k)
+			state := r.Nodes[m.Name]
+			sync := w.Slots[k.Slot].Sync
 			switch {
-			case !m.open(k.slot):
-			case has && k.ordered:
-				return w.broken(notDestroyed, "%s is still on %s", k, m.name)
-			case has != slices.Contains(r.Holders, m.name):
-				return w.broken(notSettled, "%s is on %s: %t, but Keyferry says %q", k, m.name, has, state)
+			case !m.Open(k.Slot):
+			case has && k.Ordered:
+				return w.Broken(NotDestroyed, "%s is still on %s", k, m.Name)
+			case has != slices.Contains(r.Holders, m.Name):
+				return w.Broken(NotSettled, "%s is on %s: %t, but Keyferry says %q", k, m.Name, has, state)
 			// The remaining cases require a copy, which needs a node to send the key, a known entry, and no other key with its names.
-			case !source || !k.usable() || k.unsure || w.twin(k) != nil:
-			case w.sealDue(v, k) && !m.seats[k.slot].seen[k.fingerprint].sealed:
-				return w.broken(notSettled, "%s stays extractable on %s", k, m.name)
+			case !source || !k.Usable() || k.Unsure || w.Twin(k) != nil:
+			case w.sealDue(v, k) && !m.Seats[k.Slot].Seen[k.Fingerprint].Sealed:
+				return w.Broken(NotSettled, "%s stays extractable on %s", k, m.Name)
 			case state == "unknown" && !has:
-				return w.broken(notSettled, "%s is unknown on %s: %s", k, m.name, r.Reasons[m.name])
-			case state == "missing" && w.extractableOnlyWhereClosed(k):
+				return w.Broken(NotSettled, "%s is unknown on %s: %s", k, m.Name, r.Reasons[m.Name])
+			case state == "missing" && w.ExtractableOnlyWhereClosed(k):
 			case state == "missing" && sync == "automatic", state == "incomplete" && sync != "manual":
-				return w.broken(notCopied, "%s stays %s on %s: %s", k, state, m.name, r.Reasons[m.name])
+				return w.Broken(NotCopied, "%s stays %s on %s: %s", k, state, m.Name, r.Reasons[m.Name])
 			}
 		}
 	}
 
-	if v.reports("deletion_follows") {
-		return w.broken(notSettled, "a deletion is neither followed nor postponed")
+	if v.Reports("deletion_follows") {
+		return w.Broken(NotSettled, "a deletion is neither followed nor postponed")
 	}
 	return nil
 }
 
-// extractableOnlyWhereClosed reports whether a key can still be copied, but only from tokens that are closed. That happens if a token has
+// ExtractableOnlyWhereClosed reports whether a key can still be copied, but only from tokens that are closed. That happens if a token has
 // missed the sealing of the other copies.
-func (w *world) extractableOnlyWhereClosed(k *key) bool {
-	extractable := slices.DeleteFunc(w.holders(k), func(m *machine) bool { return m.seats[k.slot].seen[k.fingerprint].sealed })
-	return len(extractable) > 0 && !slices.ContainsFunc(extractable, func(m *machine) bool { return m.open(k.slot) })
+func (w *World) ExtractableOnlyWhereClosed(k *Key) bool {
+	extractable := slices.DeleteFunc(w.Holders(k), func(m *Machine) bool { return m.Seats[k.Slot].Seen[k.Fingerprint].Sealed })
+	return len(extractable) > 0 && !slices.ContainsFunc(extractable, func(m *Machine) bool { return m.Open(k.Slot) })
 }
 
 // sealDue reports whether a key has all that its slot waits for to make it non-extractable.
-func (w *world) sealDue(v *view, k *key) bool {
-	return (w.slots[k.slot].seals || k.sealAsked) && (k.kind == plain || k.kind == symmetric) && len(w.members) > 1 &&
-		(v.backup(k).Status == "backed-up" || v.backup(k).Cause == "pending") &&
-		!v.reports("restore_unfinished") && !slices.ContainsFunc(w.members, func(m *machine) bool { return !w.current(m, k) })
+func (w *World) sealDue(v *View, k *Key) bool {
+	return (w.Slots[k.Slot].Seals || k.SealAsked) && (k.Kind == p11child.Plain || k.Kind == p11child.Symmetric) && len(w.Members) > 1 &&
+		(v.Backup(k).Status == "backed-up" || v.Backup(k).Cause == "pending") &&
+		!v.Reports("restore_unfinished") && !slices.ContainsFunc(w.Members, func(m *Machine) bool { return !w.Current(m, k) })
 }
 
-// storedFiles returns the names of the backups in the destination.
-func (w *world) storedFiles() (names []string) {
-	files, _ := os.ReadDir(w.nas) // without the directory, there are none
+// StoredFiles returns the names of the backups in the destination.
+func (w *World) StoredFiles() (names []string) {
+	files, _ := os.ReadDir(w.NAS) // without the directory, there are none
 	for _, f := range files {
-		if backupName.FindString(f.Name()) == f.Name() {
+		if BackupName.FindString(f.Name()) == f.Name() {
 			names = append(names, f.Name())
 		}
 	}
 	return names
+}
+
+// tighten records that a CA certificate makes its key a CA key. Keyferry may not know of one on a closed token.
+func (w *World) tighten(k *Key) {
+	for _, m := range w.Holders(k) {
+		switch ca := m.Seats[k.Slot].Seen[k.Fingerprint].CA; {
+		case ca && m.Open(k.Slot):
+			k.Use = "ca"
+		case ca && k.Use == "other":
+			k.Use = ""
+		}
+	}
 }

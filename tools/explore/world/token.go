@@ -1,4 +1,4 @@
-package explore
+package world
 
 import (
 	"bytes"
@@ -21,42 +21,44 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/tools/explore/p11child"
 )
 
-// A token has the keys that sign, by the fingerprint of the public key that verifies them. A key that does not sign has its label instead.
-type token map[string]held
+// A Token has the keys that sign, by the fingerprint of the public key that verifies them. A key that does not sign has its label instead.
+type Token map[string]held
 
 // held is a key as the explorer has read it from a token.
 type held struct {
-	entry
-	public  []byte
+	Entry
+	Public  []byte
 	subject string // of the public key object
-	ca      bool   // it has a CA certificate
-	objects int    // certificates with its ID, also those of issuers
+	CA      bool   // it has a CA certificate
+	Objects int    // certificates with its ID, also those of issuers
 	taken   bool   // a program with only the slot's code can extract it; see session.takes
-	sealed  bool   // it is not extractable
+	Sealed  bool   // it is not extractable
 
 	privateSubject string
 }
 
-func (t token) has(k *key) bool {
-	_, has := t[k.fingerprint]
+func (t Token) Has(k *Key) bool {
+	_, has := t[k.Fingerprint]
 	return has
 }
 
-func digest(b []byte) string {
+func Digest(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
 }
 
-func tokenOf(keys []foundKey) token {
-	t := token{}
+func TokenOf(keys []p11child.FoundKey) Token {
+	t := Token{}
 	for _, k := range keys {
 		var certs []string
 		ca := false
 		for _, der := range k.Certificates {
-			if c, err := x509.ParseCertificate(der); err != nil || !strings.HasPrefix(c.Subject.CommonName, outsideCA) { // an issuer only shares the ID
-				certs = append(certs, digest(der))
+			if c, err := x509.ParseCertificate(der); err != nil || !strings.HasPrefix(c.Subject.CommonName, OutsideCA) { // an issuer only shares the ID
+				certs = append(certs, Digest(der))
 				ca = ca || (err == nil && c.IsCA)
 			}
 		}
@@ -64,9 +66,9 @@ func tokenOf(keys []foundKey) token {
 		slices.Sort(certs)
 		name := k.Label
 		if verifies(k.Public, k.Signature) {
-			name = digest(k.Public)
+			name = Digest(k.Public)
 		}
-		t[name] = held{entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, string(k.Subject), ca, len(k.Certificates),
+		t[name] = held{Entry{k.Label, hex.EncodeToString(k.ID), strings.Join(certs, "")}, k.Public, string(k.Subject), ca, len(k.Certificates),
 			k.Taken, k.Sealed, string(k.PrivateSubject)}
 	}
 
@@ -74,7 +76,7 @@ func tokenOf(keys []foundKey) token {
 }
 
 func verifies(public, signature []byte) bool {
-	if isProof(public) {
+	if p11child.IsProof(public) {
 		return bytes.Equal(public, signature)
 	}
 	parsed, _ := x509.ParsePKIXPublicKey(public)
@@ -83,11 +85,11 @@ func verifies(public, signature []byte) bool {
 	if ok && key.Curve == elliptic.P521() { // a master escrow key does not sign: a recovery proves it
 		return true
 	}
-	return ok && ecdsa.Verify(key, challenge[:], new(big.Int).SetBytes(signature[:half]), new(big.Int).SetBytes(signature[half:]))
+	return ok && ecdsa.Verify(key, p11child.Challenge[:], new(big.Int).SetBytes(signature[:half]), new(big.Int).SetBytes(signature[half:]))
 }
 
-// usePKCS11 runs calls in a child process, because a module reads its configuration from the environment, and only once.
-func usePKCS11(limit time.Duration, module, setting string, calls ...call) ([]answer, error) {
+// UsePKCS11 runs calls in a child process, because a module reads its configuration from the environment, and only once.
+func UsePKCS11(limit time.Duration, module, setting string, calls ...p11child.Call) ([]p11child.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	input, err := json.Marshal(calls)
@@ -97,33 +99,33 @@ func usePKCS11(limit time.Duration, module, setting string, calls ...call) ([]an
 
 	var messages strings.Builder
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Env = append(os.Environ(), moduleVariable+"="+module, setting, "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), p11child.ModuleVariable+"="+module, setting, "GOMAXPROCS=1")
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stderr = &messages
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("PKCS#11: %s (%w)", strings.TrimSpace(messages.String()), err)
 	}
-	var answers []answer
+	var answers []p11child.Answer
 	return answers, json.Unmarshal(out, &answers)
 }
 
-// readTokens returns what the tokens of a machine's slots hold. It reads a copy of their files: a login writes to them, and would
+// ReadTokens returns what the tokens of a machine's slots hold. It reads a copy of their files: a login writes to them, and would
 // make the daemon look at a token that it might otherwise have overlooked.
-func (m *machine) readTokens() (map[string]token, error) {
-	files, sum, err := readFiles(m.path("tokens"))
+func (m *Machine) ReadTokens() (map[string]Token, error) {
+	files, sum, err := readFiles(m.Path("tokens"))
 	if err != nil {
 		return nil, err
 	}
 
-	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(m.seats)), m.failed)
+	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Seats)), m.Failed)
 	if sum == m.tokens.files && slices.Equal(slots, slices.Sorted(maps.Keys(m.tokens.slots))) {
 		return m.tokens.slots, nil
 	}
 
-	dir := m.path("copy")
+	dir := m.Path("copy")
 	defer os.RemoveAll(dir)
-	if err := errors.Join(os.Mkdir(dir, 0o700), prepareSoftHSM(dir)); err != nil {
+	if err := errors.Join(os.Mkdir(dir, 0o700), PrepareSoftHSM(dir)); err != nil {
 		return nil, err
 	}
 
@@ -134,21 +136,21 @@ func (m *machine) readTokens() (map[string]token, error) {
 		}
 	}
 
-	var calls []call
+	var calls []p11child.Call
 	for _, slot := range slots {
-		generated, _ := os.ReadFile(m.path("codes/" + application + "/" + slot)) // there is none in the other modes
-		calls = append(calls, call{Token: slot, Codes: []string{cmp.Or(string(generated), m.seats[slot].code), m.seats[slot].code, slotCode, otherCode}})
+		generated, _ := os.ReadFile(m.Path("codes/" + Application + "/" + slot)) // there is none in the other modes
+		calls = append(calls, p11child.Call{Token: slot, Codes: []string{cmp.Or(string(generated), m.Seats[slot].Code), m.Seats[slot].Code, SlotCode, OtherCode}})
 	}
 
-	answers, err := usePKCS11(commandLimit, softHSM, "SOFTHSM2_CONF="+dir+"/softhsm2.conf", calls...)
+	answers, err := UsePKCS11(CommandLimit, SoftHSM, "SOFTHSM2_CONF="+dir+"/softhsm2.conf", calls...)
 	if err != nil {
-		return nil, fmt.Errorf("reading the tokens of %s: %w", m.name, err)
+		return nil, fmt.Errorf("reading the tokens of %s: %w", m.Name, err)
 	}
 
 	m.tokens.files = sum
-	m.tokens.slots = map[string]token{}
+	m.tokens.slots = map[string]Token{}
 	for i, slot := range slots {
-		m.seats[slot].code, m.tokens.slots[slot] = answers[i].Code, tokenOf(answers[i].Keys)
+		m.Seats[slot].Code, m.tokens.slots[slot] = answers[i].Code, TokenOf(answers[i].Keys)
 	}
 	return m.tokens.slots, nil
 }
@@ -169,12 +171,15 @@ func readFiles(dir string) (files map[string][]byte, sum [32]byte, err error) {
 	return files, [32]byte(hash.Sum(nil)), err
 }
 
-// read returns what one token holds. SoftHSM's files are incomplete while a daemon writes them, so it may take several attempts.
-func (w *world) read(m *machine, slot string) (t token, err error) {
-	err = w.eventually(func() error {
-		tokens, err := m.readTokens()
+// Read returns what one token holds. SoftHSM's files are incomplete while a daemon writes them, so it may take several attempts.
+func (w *World) Read(m *Machine, slot string) (t Token, err error) {
+	err = w.Eventually(func() error {
+		tokens, err := m.ReadTokens()
 		t = tokens[slot]
 		return err
 	})
 	return t, err
 }
+
+// OutsideCA begins the name of each issuer outside the cluster.
+const OutsideCA = "Outside CA"

@@ -1,4 +1,4 @@
-package explore
+package world
 
 import (
 	"encoding/json"
@@ -6,66 +6,66 @@ import (
 	"slices"
 )
 
-// A view is what the tokens hold, and what Keyferry says, at about the same time.
-type view struct {
-	tokens   map[place]token   // those that are open
-	statuses map[string]status // of each node that is running
-	slots    map[string]slotList
+// A View is what the tokens hold, and what Keyferry says, at about the same time.
+type View struct {
+	tokens   map[Place]Token   // those that are open
+	Statuses map[string]Status // of each node that is running
+	Slots    map[string]SlotList
 
-	rows      []row
+	Rows      []Row
 	destroyed []lostKey
 	vanished  []lostKey // read only if a key is gone
-	saved     []savedKey
-	escrow    escrowList
-	people    []account
-	policies  []policy
-	clients   []listedClient
-	audit     []auditEntry // the newest first, down to world.mark if that is still there
+	Saved     []SavedKey
+	Escrow    EscrowList
+	People    []Account
+	Policies  []Policy
+	Clients   []ListedClient
+	audit     []AuditEntry // the newest first, down to World.Mark if that is still there
 	agreement struct{ Agree bool }
 }
 
-type place struct{ node, slot string }
+type Place struct{ Node, Slot string }
 
-type status struct {
+type Status struct {
 	Quorum bool
 	Leader string
 	Nodes  []struct {
 		Name, Status   string
 		Answers, Voter bool
 	}
-	Problems []problem
+	Problems []Problem
 }
 
-type problem struct{ Kind, Severity, Subject, Text, Remedy string }
+type Problem struct{ Kind, Severity, Subject, Text, Remedy string }
 
-// alerts returns the problems that are more than notes.
-func (s status) alerts() []problem {
-	return slices.DeleteFunc(slices.Clone(s.Problems), func(p problem) bool { return p.Severity == "info" })
+// Alerts returns the problems that are more than notes.
+func (s Status) Alerts() []Problem {
+	return slices.DeleteFunc(slices.Clone(s.Problems), func(p Problem) bool { return p.Severity == "info" })
 }
 
-type slotList struct {
-	Here  []ownToken
-	Slots []listedSlot
+type SlotList struct {
+	Here  []OwnToken
+	Slots []ListedSlot
 }
 
-type ownToken struct {
+type OwnToken struct {
 	Label, Mode, Serial, State, Reason string
 	Waits, Kept                        bool
 	Custodians                         bool   `json:"waits_for_custodians"`
 	ClosedBy                           string `json:"closed_by"`
 }
 
-type listedSeat struct {
+type ListedSeat struct {
 	State, Receiver, Mode string
 	Kept                  bool
 	ClosedBy              string `json:"closed_by"`
 }
 
-type listedSlot struct {
+type ListedSlot struct {
 	Label    string
 	Isolated bool
-	Policies map[string]policy
-	Seats    map[string]listedSeat
+	Policies map[string]Policy
+	Seats    map[string]ListedSeat
 	Domain   struct{ ID string }
 	Sync     struct {
 		Mode      string
@@ -79,23 +79,23 @@ type listedSlot struct {
 	}
 }
 
-func (v *view) slot(m *machine, label string) (listedSlot, bool) {
-	for _, s := range v.slots[m.name].Slots {
+func (v *View) slot(m *Machine, label string) (ListedSlot, bool) {
+	for _, s := range v.Slots[m.Name].Slots {
 		if s.Label == label {
 			return s, true
 		}
 	}
-	return listedSlot{}, false
+	return ListedSlot{}, false
 }
 
 // signs reports whether Keyferry lists a key on an open token that has it.
-func (v *view) signs(k *key) bool {
-	r, _ := v.row(k)
-	return slices.ContainsFunc(r.Holders, func(node string) bool { return v.tokens[place{node, k.slot}].has(k) })
+func (v *View) signs(k *Key) bool {
+	r, _ := v.Row(k)
+	return slices.ContainsFunc(r.Holders, func(node string) bool { return v.tokens[Place{node, k.Slot}].Has(k) })
 }
 
-// A row is a key in the coverage.
-type row struct {
+// A Row is a key in the coverage.
+type Row struct {
 	Key      struct{ Fingerprint, Label, ID string }
 	Nodes    map[string]string
 	Reasons  map[string]string
@@ -105,104 +105,104 @@ type row struct {
 
 type lostKey struct{ Key struct{ FP string } }
 
-type savedKey struct {
+type SavedKey struct {
 	Fingerprint, Status, Cause string
-	Backup                     savedFile
+	Backup                     SavedFile
 	Ended                      bool `json:"acceptance_ended"`
 }
 
-// A savedFile is the best backup of a key.
-type savedFile struct {
+// A SavedFile is the best backup of a key.
+type SavedFile struct {
 	Node, File string
 	Local      bool // it is on the node's own disk, from a time without the destination
 }
 
-type account struct {
+type Account struct {
 	Name     string
 	Disabled bool
 	Roles    []struct{ Role string }
 }
 
-type listedClient struct {
+type ListedClient struct {
 	Name, Slot string
 	Suspended  bool
 	OnNodes    bool `json:"on_nodes"`
 }
 
-type auditEntry struct {
+type AuditEntry struct {
 	Seq                       int
 	Hash, Act, Result, Detail string
 	Node, Object, Alert       string
 	Actor                     struct{ Kind string }
 }
 
-func (v *view) row(k *key) (row, bool) {
-	if i := slices.IndexFunc(v.rows, func(r row) bool { return r.Key.Fingerprint == k.fingerprint }); i >= 0 {
-		return v.rows[i], true
+func (v *View) Row(k *Key) (Row, bool) {
+	if i := slices.IndexFunc(v.Rows, func(r Row) bool { return r.Key.Fingerprint == k.Fingerprint }); i >= 0 {
+		return v.Rows[i], true
 	}
-	return row{}, false
+	return Row{}, false
 }
 
-func (v *view) backup(k *key) savedKey {
-	if i := slices.IndexFunc(v.saved, func(s savedKey) bool { return s.Fingerprint == k.fingerprint }); i >= 0 {
-		return v.saved[i]
+func (v *View) Backup(k *Key) SavedKey {
+	if i := slices.IndexFunc(v.Saved, func(s SavedKey) bool { return s.Fingerprint == k.Fingerprint }); i >= 0 {
+		return v.Saved[i]
 	}
-	return savedKey{}
+	return SavedKey{}
 }
 
-func (v *view) listsDestroyed(k *key) bool {
-	return slices.ContainsFunc(v.destroyed, func(d lostKey) bool { return d.Key.FP == k.fingerprint })
+func (v *View) ListsDestroyed(k *Key) bool {
+	return slices.ContainsFunc(v.destroyed, func(d lostKey) bool { return d.Key.FP == k.Fingerprint })
 }
 
-func (v *view) listsVanished(k *key) bool {
-	return slices.ContainsFunc(v.vanished, func(l lostKey) bool { return l.Key.FP == k.fingerprint })
+func (v *View) listsVanished(k *Key) bool {
+	return slices.ContainsFunc(v.vanished, func(l lostKey) bool { return l.Key.FP == k.Fingerprint })
 }
 
-func (v *view) suspends(name string) bool {
-	return slices.ContainsFunc(v.clients, func(c listedClient) bool { return c.Name == name && c.Suspended })
+func (v *View) suspends(name string) bool {
+	return slices.ContainsFunc(v.Clients, func(c ListedClient) bool { return c.Name == name && c.Suspended })
 }
 
-// reports reports whether some node has a problem of one of the kinds.
-func (v *view) reports(kinds ...string) bool {
-	for _, s := range v.statuses {
-		if slices.ContainsFunc(s.Problems, func(p problem) bool { return slices.Contains(kinds, p.Kind) }) {
+// Reports reports whether some node has a problem of one of the kinds.
+func (v *View) Reports(kinds ...string) bool {
+	for _, s := range v.Statuses {
+		if slices.ContainsFunc(s.Problems, func(p Problem) bool { return slices.Contains(kinds, p.Kind) }) {
 			return true
 		}
 	}
 	return false
 }
 
-// observeNodes reads the nodes and their tokens. It fails early while they are not in the state that the steps have put them in.
-func (w *world) observeNodes() (*view, error) {
-	v := &view{tokens: map[place]token{}, statuses: map[string]status{}, slots: map[string]slotList{}}
-	for _, m := range w.running() {
-		var s status
-		var l slotList
-		if err := m.getAll(query{"/status", &s}, query{"/slots", &l}); err != nil {
-			return nil, w.broken(notSettled, "%s does not answer: %v", m.name, err)
+// ObserveNodes reads the nodes and their tokens. It fails early while they are not in the state that the steps have put them in.
+func (w *World) ObserveNodes() (*View, error) {
+	v := &View{tokens: map[Place]Token{}, Statuses: map[string]Status{}, Slots: map[string]SlotList{}}
+	for _, m := range w.Running() {
+		var s Status
+		var l SlotList
+		if err := m.GetAll(Query{"/status", &s}, Query{"/slots", &l}); err != nil {
+			return nil, w.Broken(NotSettled, "%s does not answer: %v", m.Name, err)
 		}
-		v.statuses[m.name] = s
-		v.slots[m.name] = l
-		if err := w.checkMembers(m, s); err != nil {
+		v.Statuses[m.Name] = s
+		v.Slots[m.Name] = l
+		if err := w.CheckMembers(m, s); err != nil {
 			return nil, err
 		}
 		w.learnClosed(m, l)
 	}
 
-	for _, m := range w.running() {
-		if err := w.checkSeats(m, v.slots[m.name]); err != nil {
+	for _, m := range w.Running() {
+		if err := w.checkSeats(m, v.Slots[m.Name]); err != nil {
 			return nil, err
 		}
 	}
 
-	for _, m := range w.running() {
-		tokens, err := m.readTokens()
+	for _, m := range w.Running() {
+		tokens, err := m.ReadTokens()
 		if err != nil {
 			return nil, err
 		}
 		for slot, t := range tokens {
-			if m.open(slot) {
-				v.tokens[place{m.name, slot}], m.seats[slot].seen = t, t
+			if m.Open(slot) {
+				v.tokens[Place{m.Name, slot}], m.Seats[slot].Seen = t, t
 			}
 		}
 	}
@@ -211,48 +211,48 @@ func (w *world) observeNodes() (*view, error) {
 }
 
 // observe adds the replicated state, as one node has it.
-func (w *world) observe() (*view, error) {
-	v, err := w.observeNodes()
+func (w *World) observe() (*View, error) {
+	v, err := w.ObserveNodes()
 	if err != nil {
 		return nil, err
 	}
 
-	m := w.first()
-	if err := m.getAll(query{"/coverage", &v.rows}, query{"/keys/destroyed", &v.destroyed}, query{"/backups/coverage", &v.saved},
-		query{"/people", &v.people}, query{"/policies", &v.policies}, query{"/signing-clients", &v.clients},
-		query{"/cluster/agreement", &v.agreement}, query{"/escrow", &v.escrow}); err != nil {
+	m := w.First()
+	if err := m.GetAll(Query{"/coverage", &v.Rows}, Query{"/keys/destroyed", &v.destroyed}, Query{"/backups/coverage", &v.Saved},
+		Query{"/people", &v.People}, Query{"/policies", &v.Policies}, Query{"/signing-clients", &v.Clients},
+		Query{"/cluster/agreement", &v.agreement}, Query{"/escrow", &v.Escrow}); err != nil {
 		return nil, err
 	}
 
-	if w.find(func(k *key) bool { return k.expected() && len(w.holders(k)) == 0 }) != nil {
-		out, err := w.run(m, "", "keys", "list", "--show", "vanished", "-o", "json")
+	if w.Find(func(k *Key) bool { return k.Expected() && len(w.Holders(k)) == 0 }) != nil {
+		out, err := w.Run(m, "", "keys", "list", "--show", "vanished", "-o", "json")
 		if failed := json.Unmarshal([]byte(out), &v.vanished); failed != nil {
 			return nil, fmt.Errorf("keys vanished: %v, %w", err, failed)
 		}
 	}
 
 	for page := "/audit?limit=40"; ; {
-		var entries []auditEntry
-		if err := m.get(page, &entries); err != nil {
+		var entries []AuditEntry
+		if err := m.Get(page, &entries); err != nil {
 			return nil, err
 		}
 		v.audit = append(v.audit, entries...)
 		oldest := v.audit[len(v.audit)-1].Seq
-		if len(entries) == 0 || oldest <= w.mark.Seq || w.mark.Seq == 0 {
+		if len(entries) == 0 || oldest <= w.Mark.Seq || w.Mark.Seq == 0 {
 			return v, nil
 		}
 		page = fmt.Sprintf("/audit?limit=100&before=%d", oldest)
 	}
 }
 
-type query struct {
-	path string
-	into any
+type Query struct {
+	Path string
+	Into any
 }
 
-func (m *machine) getAll(queries ...query) error {
+func (m *Machine) GetAll(queries ...Query) error {
 	for _, q := range queries {
-		if err := m.get(q.path, q.into); err != nil {
+		if err := m.Get(q.Path, q.Into); err != nil {
 			return err
 		}
 	}

@@ -1,11 +1,10 @@
-package explore
+package world
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,309 +18,243 @@ import (
 // record.go) is the explorer's own model of what they should contain.
 
 var (
-	nodeNames = []string{"node1", "node2", "node3"}
-	slotNames = []string{"ca", "web"}
+	NodeNames = []string{"node1", "node2", "node3"}
+	SlotNames = []string{"ca", "web"}
 )
 
 const (
-	slotCode    = "code-4711"
-	otherCode   = "code-0815"
-	application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
+	SlotCode    = "code-4711"
+	OtherCode   = "code-0815"
+	Application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
 )
 
-// A program is the build of Keyferry that is explored. It can be an earlier release, so the flags say which features it has. loadProgram
+// A Program is the build of Keyferry that is explored. It can be an earlier release, so the flags say which features it has. LoadProgram
 // infers them from the commands and options that the build knows.
-type program struct {
+type Program struct {
 	path     string
 	keysHelp string // the output of "keyferry keys --help"
-	isolates bool   // it has isolated slots, and policies for one slot
-	repairs  bool   // it has remedies for the faults of machines
-	domains  bool   // it has key domains
+	Isolates bool   // it has isolated slots, and policies for one slot
+	Repairs  bool   // it has remedies for the faults of machines
+	Domains  bool   // it has key domains
 
-	// carries stands for two features, which are both inferred from the command "slots restore-code". A command names what it would destroy,
+	// Carries stands for two features, which are both inferred from the command "slots restore-code". A command names what it would destroy,
 	// and needs --accept-loss. And a node that returns to the cluster or to a snapshot keeps, or can restore, the codes that open its
 	// tokens.
-	carries bool
+	Carries bool
 
-	spares  bool // its key domains have spare codes
-	ensures bool // it has --if-not-exists
-	reviews bool // its risky commands have dry runs
+	Spares  bool // its key domains have spare codes
+	Ensures bool // it has --if-not-exists
+	Reviews bool // its risky commands have dry runs
 
-	promises bool // its clients get non-extractable keys without a right
-	presets  bool // it proposes the settings of a slot
+	Promises bool // its clients get non-extractable keys without a right
+	Presets  bool // it proposes the settings of a slot
 	closes   bool // it closes clients
-	merges   bool // it imports several revocation lists at once, and revokes and signs in one action
+	Merges   bool // it imports several revocation lists at once, and revokes and signs in one action
 
-	givesWay bool // it has "repair --two-clusters"
+	GivesWay bool // it has "repair --two-clusters"
 
-	records bool // its clients can have a record of each use
-	onNodes bool // they can run on the nodes
+	Records bool // its clients can have a record of each use
+	OnNodes bool // they can run on the nodes
 
-	hasSets bool // it has sets of policies
+	HasSets bool // it has sets of policies
 
-	rollsOver    bool // it has "keys certify --like", and the other ways to bring an existing CA
-	placeholders bool // it has "keys certify --placeholder"
+	RollsOver    bool // it has "keys certify --like", and the other ways to bring an existing CA
+	Placeholders bool // it has "keys certify --placeholder"
 
-	guides    bool // it has "keyferry cluster restore"
-	rehearses bool // that can be a rehearsal
-	clock     bool // a copy of it can have a wrong clock
+	Guides    bool // it has "keyferry cluster restore"
+	Rehearses bool // that can be a rehearsal
+	Clock     bool // a copy of it can have a wrong clock
 }
 
-func loadProgram(path string) (program, error) {
+func LoadProgram(path string) (Program, error) {
 	help, err := exec.Command(path, "keys", "--help").Output()
 	slots, other := exec.Command(path, "slots", "--help").Output()
 	policies, third := exec.Command(path, "policies", "--help").Output()
 	if err := errors.Join(err, other, third); err != nil {
-		return program{}, fmt.Errorf("%s does not run: %w", path, err)
+		return Program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
 
 	clients, _ := exec.Command(path, "clients", "create", "--help").Output() // the first releases lack the command
 	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
-	return program{
+	return Program{
 		path:      path,
 		keysHelp:  string(help),
-		isolates:  strings.Contains(string(slots), "\n  isolation "),
-		repairs:   knows("repair", "--dry-run"),
-		domains:   knows("slots", "create", "--domain"),
-		carries:   strings.Contains(string(slots), "\n  restore-code "),
-		spares:    knows("domains", "relock", "--spare"),
-		ensures:   knows("keys", "create", "--if-not-exists"),
-		reviews:   knows("people", "roles", "--dry-run"),
-		presets:   knows("slots", "create", "--for=servers"),
+		Isolates:  strings.Contains(string(slots), "\n  isolation "),
+		Repairs:   knows("repair", "--dry-run"),
+		Domains:   knows("slots", "create", "--domain"),
+		Carries:   strings.Contains(string(slots), "\n  restore-code "),
+		Spares:    knows("domains", "relock", "--spare"),
+		Ensures:   knows("keys", "create", "--if-not-exists"),
+		Reviews:   knows("people", "roles", "--dry-run"),
+		Presets:   knows("slots", "create", "--for=servers"),
 		closes:    knows("clients", "create", "--closed"),
-		merges:    knows("keys", "crl", "revoke", "--sign"),
-		records:   knows("clients", "change", "--record"),
-		onNodes:   knows("clients", "create", "--on-nodes"),
-		guides:    knows("cluster", "restore", "--stop"),
-		rehearses: knows("cluster", "restore", "--rehearsal"),
-		hasSets:   strings.Contains(string(policies), " two-person "),
-		clock:     hasClockConstant(path),
+		Merges:    knows("keys", "crl", "revoke", "--sign"),
+		Records:   knows("clients", "change", "--record"),
+		OnNodes:   knows("clients", "create", "--on-nodes"),
+		Guides:    knows("cluster", "restore", "--stop"),
+		Rehearses: knows("cluster", "restore", "--rehearsal"),
+		HasSets:   strings.Contains(string(policies), " two-person "),
+		Clock:     hasClockConstant(path),
 
-		placeholders: knows("keys", "certify", "--placeholder"),
-		rollsOver:    knows("keys", "certify", "--like=old"),
-		givesWay:     knows("repair", "--two-clusters"),
-		promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
+		Placeholders: knows("keys", "certify", "--placeholder"),
+		RollsOver:    knows("keys", "certify", "--like=old"),
+		GivesWay:     knows("repair", "--two-clusters"),
+		Promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
 	}, nil
 }
 
-// has reports whether "keyferry keys" has a command.
-func (p program) has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
+// Has reports whether "keyferry keys" has a command.
+func (p Program) Has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
 
-// hasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
-func (p program) hasSecrets() bool { return p.has("purpose") }
+// HasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
+func (p Program) HasSecrets() bool { return p.Has("purpose") }
 
 // beside returns the path of another file of the same build, such as keyferry-client.
-func (p program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
+func (p Program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
 
-// conditions are what a history runs under.
-type conditions struct {
-	program  program
-	patience time.Duration   // how long a promise must stay false to count as broken
-	known    func(kind) bool // the faults that need not be reported again; may be nil
-	domain   bool            // see withDomain
+// Conditions are what a history runs under.
+type Conditions struct {
+	Program  Program
+	Patience time.Duration   // how long a promise must stay false to count as broken
+	Known    func(Kind) bool // the faults that need not be reported again; may be nil
+	Domain   bool            // see explore.withDomain
 }
 
-// A world is the cluster of one history.
-type world struct {
-	conditions
-	*record
+// A World is the cluster of one history.
+type World struct {
+	Conditions
+	*Record
 
-	dir, nas string // dir has the files of the machines, and nas is the destination of their backups
+	Dir, NAS string // dir has the files of the machines, and nas is the destination of their backups
 	host     string // its own loopback address
 	port     int    // the last one used
-	members  []*machine
-	owner    *machine          // has the owner key
-	snapshot *snapshot         // the latest one; nil if there is none, or if the record could not follow a return to it
-	codes    []string          // all recovery codes, the newest first
-	spares   map[string]string // all spare codes, by check value
-	cards    []string          // all cards for backups, the newest first
+	Members  []*Machine
+	Owner    *Machine          // has the owner key
+	Snapshot *Snapshot         // the latest one; nil if there is none, or if the record could not follow a return to it
+	Codes    []string          // all recovery codes, the newest first
+	Spares   map[string]string // all spare codes, by check value
+	Cards    []string          // all cards for backups, the newest first
 
-	spare    *machine      // has restored the cluster as a trial, and is still running
-	early    *earlyCopy    // the latest one
-	stranded []strandedKey // since the last restore
-	forked   bool          // a restore, or a trial of one, has begun another history in the destination
-	restored bool          // the cluster was restored
-	ended    bool          // no step can follow
+	Spare    *Machine      // has restored the cluster as a trial, and is still running
+	Early    *EarlyCopy    // the latest one
+	Stranded []StrandedKey // since the last restore
+	Forked   bool          // a restore, or a trial of one, has begun another history in the destination
+	Restored bool          // the cluster was restored
+	Ended    bool          // no step can follow
 
-	left    map[string]*machine // by name, the machines that were removed or lost, and can come back
-	emptied map[string]bool     // the slots that have been without tokens
-	closed  map[string]bool     // the slots that have been deactivated on some node, or were on an offline machine
-	turn    *sync.Mutex         // guards the world while a step runs on several nodes
+	Left    map[string]*Machine // by name, the machines that were removed or lost, and can come back
+	Emptied map[string]bool     // the slots that have been without tokens
+	Closed  map[string]bool     // the slots that have been deactivated on some node, or were on an offline machine
+	Turn    *sync.Mutex         // guards the world while a step runs on several nodes
 
-	reviews    reviewLog
-	withoutNAS bool // the configuration of the nodes lacks the destination
+	Reviews    ReviewLog
+	WithoutNAS bool // the configuration of the nodes lacks the destination
 
-	credentials []*credential     // all that were ever issued
-	lists       map[int][]grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
+	Credentials []*Credential     // all that were ever issued
+	Lists       map[int][]Grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
 	approvers   []string          // the people who have approved a request since lists was read
-	abandoned   []string          // requests that may still wait, but that nobody approves
-	issuers     map[string]string // by fingerprint: the ID of the issuer's certificate that was imported with the key's
+	Abandoned   []string          // requests that may still wait, but that nobody approves
+	Issuers     map[string]string // by fingerprint: the ID of the issuer's certificate that was imported with the key's
 
-	crls map[string]*crlRecord // the revocation lists of each key, by the key's fingerprint
+	CRLs map[string]*CRLRecord // the revocation lists of each key, by the key's fingerprint
 
-	expiring    map[string]bool     // for each certificate that the explorer has issued, by SHA-256, whether it expires in two days
-	opened      map[string]contents // the contents of the backups that were opened, by path
-	stored      map[string]bool     // the names of all files that the destination has had
-	nodeLost    bool                // a machine has left, and with it the knowledge of its backups
+	Expiring    map[string]bool     // for each certificate that the explorer has issued, by SHA-256, whether it expires in two days
+	Opened      map[string]Contents // the contents of the backups that were opened, by path
+	Stored      map[string]bool     // the names of all files that the destination has had
+	NodeLost    bool                // a machine has left, and with it the knowledge of its backups
 	policyLasts bool                // a slot that lost all its tokens had a policy; the record has dropped it, but Keyferry may still enforce it
-	wentBack    bool                // the cluster has given up a part of its history, or may have
-	cameBack    bool                // a machine has joined again with its tokens
-	alarmed     bool                // something has happened that is a security alert
+	WentBack    bool                // the cluster has given up a part of its history, or may have
+	CameBack    bool                // a machine has joined again with its tokens
+	Alarmed     bool                // something has happened that is a security alert
 
-	drilled, drillMissed bool // drilled: a drill has run; drillMissed: the last one did not verify all keys
-	routine              bool // routineChanges has run
+	Drilled, DrillMissed bool // drilled: a drill has run; DrillMissed: the last one did not verify all keys
+	Routine              bool // explore.routineChanges has run
 
-	last       *view      // the cluster when it last settled
-	mark       auditEntry // the end of the audit log at that time
-	changes    []string   // the acts that have succeeded since then, which the audit log must have
-	named      string     // the texts of the refusals that were overridden with --accept-loss since then; they name what may be lost
-	wiped      place      // the token whose listed keys a program has wiped since then
-	faulted    bool       // a fault has taken tokens or their contents since then
-	transcript []string   // the commands that a person would type to repeat the history
+	Last       *View      // the cluster when it last settled
+	Mark       AuditEntry // the end of the audit log at that time
+	Changes    []string   // the acts that have succeeded since then, which the audit log must have
+	Named      string     // the texts of the refusals that were overridden with --accept-loss since then; they name what may be lost
+	Wiped      Place      // the token whose listed keys a program has wiped since then
+	Faulted    bool       // a fault has taken tokens or their contents since then
+	Transcript []string   // the commands that a person would type to repeat the history
 }
 
-// newWorld prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
-func newWorld(c conditions) (*world, error) {
-	w := &world{conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
-		crls: map[string]*crlRecord{}, issuers: map[string]string{}, expiring: map[string]bool{}, opened: map[string]contents{}, stored: map[string]bool{},
-		left: map[string]*machine{}, emptied: map[string]bool{}, closed: map[string]bool{}, reviews: newReviewLog(),
-		record: &record{slots: map[string]slotSettings{}, people: map[string]person{}, policies: map[policy]bool{}, clients: map[string]client{}}}
+// New prepares directories. Codes for applications need a file system in memory, and backups count only on another one.
+func New(c Conditions) (*World, error) {
+	w := &World{Conditions: c, host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)), port: 10000 + rand.IntN(9000),
+		CRLs: map[string]*CRLRecord{}, Issuers: map[string]string{}, Expiring: map[string]bool{}, Opened: map[string]Contents{}, Stored: map[string]bool{},
+		Left: map[string]*Machine{}, Emptied: map[string]bool{}, Closed: map[string]bool{}, Reviews: newReviewLog(),
+		Record: &Record{Slots: map[string]SlotSettings{}, People: map[string]Person{}, Policies: map[Policy]bool{}, Clients: map[string]Client{}}}
 	var err, other error
-	w.dir, err = os.MkdirTemp("/dev/shm", "explore")
-	w.nas, other = os.MkdirTemp("/var/tmp", "explore")
+	w.Dir, err = os.MkdirTemp("/dev/shm", "explore")
+	w.NAS, other = os.MkdirTemp("/var/tmp", "explore")
 	return w, errors.Join(err, other)
 }
 
-// setUp creates three nodes with both slots, an administrator and a recovery code.
-func (w *world) setUp() error {
-	if err := prepareSoftHSM(w.dir); err != nil { // the reader for cards
-		return err
-	}
-
-	first, err := w.newMachine(nodeNames[0])
-	if err != nil {
-		return err
-	}
-
-	w.members = []*machine{first}
-	w.owner = first
-	var begun struct{ Code string }
-	if err := w.changeInto(&begun, first, "", "", "init"); err != nil {
-		return err
-	}
-
-	anna := person{role: "security-officer", password: newPassword(0)}
-	form := url.Values{"code": {begun.Code}, "name": {"anna"}, "password": {anna.password}, "again": {anna.password}}
-	if _, err := first.browse("anna", "/setup", form); err != nil {
-		return err
-	}
-
-	w.people["anna"] = anna
-	if err := w.createRecoveryCode(first); err != nil {
-		return err
-	}
-
-	for _, slot := range slotNames {
-		w.slots[slot] = slotSettings{sync: "automatic"}
-		if err := w.createSlot(first, slot); err != nil {
-			return err
-		}
-	}
-
-	if err := w.deliverCodes(first); err != nil {
-		return err
-	}
-
-	for _, name := range nodeNames[1:] {
-		if err := w.addNode(target{step: step{node: name}}); err != nil {
-			return err
-		}
-	}
-
-	if err := w.settle(); err != nil {
-		return err
-	}
-	return w.checkReviews(target{}) // the first step is compared with this state
-}
-
-// deliverCodes registers the explorer as an application, so that Keyferry writes the codes of the slots into files. The explorer needs them
-// to read the tokens whose code no single person knows: a generated one, or one that custodians share.
-func (w *world) deliverCodes(m *machine) error {
-	// A slot without settings in the record and without tokens no longer exists.
-	slots := slices.DeleteFunc(slices.Clone(slotNames), func(slot string) bool { return w.slots[slot].sync == "" && len(w.seated(slot)) == 0 })
-	args := []string{"apps", "add", application, "--slot", strings.Join(slots, ","), "--codes", "file"}
-	// The code of a shared slot is delivered only with this option.
-	if hasCustodians(w, target{}) {
-		args = append(args, "--manual-codes")
-	}
-	_, err := w.change(m, "", "", args...)
-	return err
-}
-
-// close ends all processes, and deletes the files unless they are to be kept.
-func (w *world) close(keep bool) {
-	w.stopAgents()
-	w.discardSpare()
-	for _, m := range w.members {
-		m.kill()
-		m.agent.kill()
+// Close ends all processes, and deletes the files unless they are to be kept.
+func (w *World) Close(keep bool) {
+	w.StopAgents()
+	w.DiscardSpare()
+	for _, m := range w.Members {
+		m.Kill()
+		m.Agent.Kill()
 	}
 	if !keep {
-		os.RemoveAll(w.dir)
-		os.RemoveAll(w.nas)
+		os.RemoveAll(w.Dir)
+		os.RemoveAll(w.NAS)
 	}
 }
 
-func (w *world) member(name string) *machine {
-	if i := slices.IndexFunc(w.members, func(m *machine) bool { return m.name == name }); i >= 0 {
-		return w.members[i]
+func (w *World) Member(name string) *Machine {
+	if i := slices.IndexFunc(w.Members, func(m *Machine) bool { return m.Name == name }); i >= 0 {
+		return w.Members[i]
 	}
 	return nil
 }
 
-func (w *world) running() []*machine {
-	return slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return !m.running() })
+func (w *World) Running() []*Machine {
+	return slices.DeleteFunc(slices.Clone(w.Members), func(m *Machine) bool { return !m.Running() })
 }
 
-func (w *world) allRunning() bool { return len(w.running()) == len(w.members) }
+func (w *World) AllRunning() bool { return len(w.Running()) == len(w.Members) }
 
-// first returns a node for commands that can run on any.
-func (w *world) first() *machine { return w.running()[0] }
+// First returns a node for commands that can run on any.
+func (w *World) First() *Machine { return w.Running()[0] }
 
-// holders returns the members that had a key when their slot was last open.
-func (w *world) holders(k *key) []*machine {
-	return slices.DeleteFunc(slices.Clone(w.members), func(m *machine) bool { return !m.holds(k) })
+// Holders returns the members that had a key when their slot was last open.
+func (w *World) Holders(k *Key) []*Machine {
+	return slices.DeleteFunc(slices.Clone(w.Members), func(m *Machine) bool { return !m.Holds(k) })
 }
 
-// current reports whether a node can work with a key, and has the key's latest label, ID and certificates (its entry). A change of the key
+// Current reports whether a node can work with a key, and has the key's latest label, ID and certificates (its entry). A change of the key
 // on that node then does not conflict with an earlier change on another.
-func (w *world) current(m *machine, k *key) bool {
-	return k.usable() && !k.unsure && m.open(k.slot) && m.holds(k) && m.seats[k.slot].seen[k.fingerprint].entry == k.entry
+func (w *World) Current(m *Machine, k *Key) bool {
+	return k.Usable() && !k.Unsure && m.Open(k.Slot) && m.Holds(k) && m.Seats[k.Slot].Seen[k.Fingerprint].Entry == k.Entry
 }
 
-// doubt marks a key as unsure if some holder lacks its latest entry, because the explorer then cannot predict which entry survives. It is
+// Doubt marks a key as unsure if some holder lacks its latest entry, because the explorer then cannot predict which entry survives. It is
 // called before some copies are lost, and after old ones have come back. Different subjects count only after a machine has joined again with
 // its tokens. Keyferry then sees them as different from the start, and leaves them to a person.
-func (w *world) doubt(keys ...*key) {
+func (w *World) Doubt(keys ...*Key) {
 	for _, k := range keys {
 		subjects := map[string]bool{}
-		for _, m := range w.holders(k) {
-			h := m.seats[k.slot].seen[k.fingerprint]
+		for _, m := range w.Holders(k) {
+			h := m.Seats[k.Slot].Seen[k.Fingerprint]
 			subjects[h.subject] = true
-			k.unsure = k.unsure || h.entry != k.entry || (w.cameBack && len(subjects) > 1)
+			k.Unsure = k.Unsure || h.Entry != k.Entry || (w.CameBack && len(subjects) > 1)
 		}
 	}
 }
 
-// note adds a line to the transcript.
-func (w *world) note(format string, args ...any) {
-	w.transcript = append(w.transcript, strings.NewReplacer(w.dir+"/", "", w.nas, "nas").Replace(fmt.Sprintf(format, args...)))
+// Note adds a line to the transcript.
+func (w *World) Note(format string, args ...any) {
+	w.Transcript = append(w.Transcript, strings.NewReplacer(w.Dir+"/", "", w.NAS, "nas").Replace(fmt.Sprintf(format, args...)))
 }
 
-// eventually repeats check until it succeeds, and returns its last error if it never does. Time alone does not end it, because this
+// Eventually repeats check until it succeeds, and returns its last error if it never does. Time alone does not end it, because this
 // process may have been held up: it also takes a number of attempts.
-func (w *world) eventually(check func() error) error {
-	end := time.Now().Add(w.patience)
+func (w *World) Eventually(check func() error) error {
+	end := time.Now().Add(w.Patience)
 	pause := 40 * time.Millisecond
 	var last error // a violation says more than a failed request
 	for attempt := 0; ; attempt++ {
@@ -329,7 +262,7 @@ func (w *world) eventually(check func() error) error {
 		if err == nil {
 			return nil
 		}
-		if _, broken := errors.AsType[*violation](err); broken {
+		if _, broken := errors.AsType[*Violation](err); broken {
 			last = err
 		}
 		if attempt >= 20 && time.Now().After(end) {
@@ -338,4 +271,46 @@ func (w *world) eventually(check func() error) error {
 		time.Sleep(pause)
 		pause = min(pause*3/2, 500*time.Millisecond)
 	}
+}
+
+// RecordDrilled records the result of a key in a drill. An "unknown" key has proved itself too: the backup was created before its
+// node had listed it.
+func (w *World) RecordDrilled(fingerprint, result string, inSlot bool) {
+	w.Note("    %.16s: %s", fingerprint, result)
+	verified := result == "proved" || result == "unknown"
+	w.DrillMissed = w.DrillMissed || !verified
+	if k := w.Find(func(k *Key) bool { return k.Fingerprint == fingerprint }); k != nil {
+		k.Tested = k.Tested || (verified && inSlot)
+		k.Opened = k.Opened || verified
+		k.Missed = k.Missed || (result == "missing" && !k.Stays() && k.Expected()) // a destroyed key needs no backup
+	}
+}
+
+func (w *World) Others(m *Machine) []*Machine {
+	return slices.DeleteFunc(slices.Clone(w.Members), func(o *Machine) bool { return o == m })
+}
+
+// Other returns a member that is not m.
+func (w *World) Other(m *Machine) *Machine { return w.Others(m)[0] }
+
+// HasOfflineRoots reports whether a program has offline machines and carried backups, and restores certificates. Those came with the release
+// that closes clients.
+func (p Program) HasOfflineRoots() bool { return p.closes }
+
+// Share is the directory that the nodes allow for added destinations.
+func (w *World) Share() string { return filepath.Join(w.Dir, "share") }
+
+// Derives reports whether clients have ECDH. That came with the proposed settings of slots.
+func (p Program) Derives() bool { return p.Presets }
+
+// SetsSubjects reports whether clients can change the subject of a key. That came with the same release as clients on the nodes.
+func (p Program) SetsSubjects() bool { return p.OnNodes }
+
+// outOfTurn lets the other runs of a step continue during a command.
+func (w *World) outOfTurn(command func() error) error {
+	if turn := w.Turn; turn != nil {
+		turn.Unlock()
+		defer turn.Lock()
+	}
+	return command()
 }
