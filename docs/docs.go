@@ -6,5 +6,5 @@ import "embed"
 
 // Files holds the pages of the manual, their pictures, and the examples that they link to.
 //
-//go:embed concepts guides reference images api index.md moved.txt tutorial.md settings.md limits.md prometheus-alerts.yaml grafana-dashboard.json
+//go:embed concepts guides reference images api index.md tutorial.md settings.md limits.md prometheus-alerts.yaml grafana-dashboard.json
 var Files embed.FS

@@ -136,11 +136,12 @@ func TestCoverageFiles(t *testing.T) {
 		if err := json.NewDecoder(bytes.NewReader([]byte(r.body))).Decode(&list); err != nil || list == nil || len(list) != want || !strings.HasPrefix(r.header.Get("Content-Disposition"), "attachment") {
 			t.Errorf("%s: JSON %s, %v", query, r.body, err)
 		}
-		if page := b.follow(b.get("/coverage" + query)); strings.Count(page.body, `<th scope="row">`) != want || page.status != http.StatusOK {
+		byNode := paths.KeysByNode + strings.Replace(query, "?", "&", 1)
+		if page := b.get(byNode); strings.Count(page.body, `<th scope="row">`) != want || page.status != http.StatusOK {
 			t.Errorf("%s: the page shows %d keys", query, strings.Count(page.body, `<th scope="row">`))
 		}
 	}
-	for _, page := range []string{"/coverage", "/coverage.csv", "/coverage.json"} {
+	for _, page := range []string{paths.Keys, "/coverage.csv", "/coverage.json"} {
 		b.get(page+"?show=everything").wants(t, http.StatusBadRequest)
 	}
 	s := newSocket(t, a.web)

@@ -140,7 +140,6 @@ func readGuides(t *testing.T, a *appliance) {
 		t.Errorf("a stranger gets a session (%q), or learns of a slot", cookie)
 	}
 
-	b.follow(b.get("/guides/after-a-restore")).wants(t, http.StatusOK, "Restore a lost cluster")
 	b.get("/guides/api/keys").wants(t, http.StatusOK, "API: Keys")
 	if picture := b.get("/guides/images/overview.png"); picture.header.Get("Content-Type") != "image/png" || !strings.HasPrefix(picture.body, "\x89PNG") {
 		t.Errorf("the picture: %d, %v", picture.status, picture.header)

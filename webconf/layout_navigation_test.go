@@ -2,7 +2,6 @@ package webconf
 
 import (
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -89,35 +88,6 @@ func TestNavigation(t *testing.T) {
 		t.Errorf("trust is limited, and the navigation has %v", pages)
 	}
 	b.get(paths.Slot("CA")).has(t, "<dt>Isolation")
-}
-
-// TestFormerAddresses: the addresses of merged pages lead to the new places, with their filter, order and page.
-func TestFormerAddresses(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 2)[0]
-	a.administrator(t)
-	b := a.loggedIn(t)
-	for from, to := range map[string]string{
-		"/coverage": paths.KeysByNode,
-		"/coverage?show=gaps&node=node2&sort=-key&page=2": "/keys?node=node2&page=2&show=gaps&sort=-key&view=nodes",
-		"/coverage/destroyed?sort=time":                   "/keys?show=destroyed&sort=time",
-		"/activate":                                       paths.Activation,
-		"/custody?sort=node":                              "/slots?open=codes&sort=node#codes",
-		"/restart?page=2":                                 "/slots?open=restart&page=2#restart",
-		"/roles":                                          paths.Roles,
-	} {
-		for _, moved := range []reply{b.get(from), b.follow(b.get(paths.On("node2", from)))} {
-			if moved.location() != to {
-				t.Errorf("%s leads to %q, want %s", from, moved.location(), to)
-			}
-		}
-		page, _, _ := strings.Cut(to, "#")
-		b.get(page).wants(t, http.StatusOK)
-	}
-
-	if to := b.get("/coverage?text=" + url.QueryEscape("pkcs11:object=a?pin-value=4711")).location(); to == "" || strings.Contains(to, "4711") {
-		t.Errorf("a URI with a PIN leads to %q", to)
-	}
 }
 
 // TestActivationAmongSlots: the form is on the page of slots while a slot waits, and on request for one that is closed on purpose.

@@ -103,9 +103,6 @@ func loggedInPages(t *testing.T, a *appliance) {
 			continue
 		}
 		got := b.get(r.Path)
-		if slices.Contains([]string{"/coverage", "/coverage/destroyed", "/activate", "/custody", "/restart", "/roles"}, r.Path) {
-			got = b.follow(got) // to the page that has taken its place
-		}
 		got.wants(t, http.StatusOK)
 		h := got.header
 		if h.Get("Cache-Control") != "no-store" || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("X-Frame-Options") != "DENY" ||

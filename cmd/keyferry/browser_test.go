@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/tools/browsertest"
 )
 
@@ -183,7 +184,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.see("demo-ca")
 	b.see("Active")
 	b.screenshot("story-2-slots")
-	b.visit(d.Nodes[0].WebConf + "/coverage")
+	b.visit(d.Nodes[0].WebConf + paths.KeysByNode)
 	b.see(demo.RootLabel)
 	b.see("missing on node2 and node3")
 	b.see("Only on node1")
@@ -216,7 +217,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	}
 	b.screenshot("story-7-imported")
 	d.must(t, 2, "", "sync", "import", file) // an import can be repeated
-	b.visit(d.Nodes[0].WebConf + "/coverage")
+	b.visit(d.Nodes[0].WebConf + paths.KeysByNode)
 	b.reloadUntil("Any one node can fail without losing a key")
 	b.screenshot("story-8-complete")
 	b.menu("Audit log")

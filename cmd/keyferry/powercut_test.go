@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/tools/browsertest"
 )
 
@@ -93,7 +94,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 		}
 		return true
 	})
-	a.visit(d.Nodes[0].WebConf + "/activate")
+	a.visit(d.Nodes[0].WebConf + paths.Activation)
 	a.reloadUntil("No slot needs activation")
 	a.screenshot("power-5-open")
 }

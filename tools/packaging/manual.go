@@ -19,7 +19,7 @@ var markdownLink = regexp.MustCompile(`(!?\[)([^\]\n]*)\]\(([^)#\s]*)(#[^)\s]*)?
 // addManual adds README.md, the manual, the alert rules and the documents that they link to. They are not compressed, so that
 // the links work.
 func (r release) addManual() error {
-	queue := []string{"README.md", "docs/moved.txt", "docs/prometheus-alerts.yaml"}
+	queue := []string{"README.md", "docs/prometheus-alerts.yaml"}
 	for _, pattern := range []string{"docs/*.md", "docs/*/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {

@@ -11,7 +11,6 @@ import (
 	"html/template"
 	"io"
 	"io/fs"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -75,12 +74,6 @@ func build(dir string) error {
 	}
 	if err := s.draw("search", page{Title: "Search", Template: "guide.html"}); err != nil {
 		return err
-	}
-
-	for name, target := range guides.Moved() {
-		if err := s.redirect(name, target); err != nil {
-			return err
-		}
 	}
 
 	for _, name := range []string{"console.css", "favicon.svg", "inter.woff2", "inter.LICENSE.txt"} {
@@ -176,16 +169,6 @@ func (s *site) index(name string, g guides.Guide) {
 		found.Text = strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(cells.Replace(body), ""))), " ")
 		s.sections = append(s.sections, found)
 	}
-}
-
-// redirect writes a page that sends the browser on to target, a name with an optional "#section".
-func (s *site) redirect(name, target string) error {
-	to, anchor, _ := strings.Cut(target, "#")
-	link := url.URL{Path: strings.Repeat("../", strings.Count(name, "/")) + to + ".html", Fragment: anchor}
-	return s.write(name+".html", fmt.Appendf(nil, `<!doctype html>
-<html lang="en"><meta charset="utf-8"><meta http-equiv="refresh" content="0; url=%[1]s"><title>Moved</title>
-<a href="%[1]s">This page has moved.</a></html>
-`, html.EscapeString(link.String())))
 }
 
 func (s *site) write(name string, content []byte) error {

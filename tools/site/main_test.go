@@ -46,15 +46,6 @@ func TestSite(t *testing.T) {
 		}
 	})
 
-	t.Run("Moved", func(t *testing.T) {
-		for name, target := range guides.Moved() {
-			to, _, _ := strings.Cut(target, "#")
-			if text, err := os.ReadFile(path.Join(dir, name+".html")); err != nil || !strings.Contains(string(text), "url="+to+".html") {
-				t.Errorf("%s does not lead to %s: %v", name, target, err)
-			}
-		}
-	})
-
 	t.Run("Types", func(t *testing.T) {
 		script, err := os.ReadFile(path.Join(dir, "search.js"))
 		if err != nil || strings.Contains(string(script), `"api/types.html`) || !strings.Contains(string(script), `"api/keys.html`) {

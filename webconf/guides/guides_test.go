@@ -3,7 +3,6 @@ package guides
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -108,30 +107,6 @@ func TestIndex(t *testing.T) {
 			if listed[nameOf(file)] != part {
 				t.Errorf("add docs/%s to %q in docs/index.md, with a name that no other page has", file, part)
 			}
-		}
-	}
-}
-
-// TestReleasedNames requires that each page of a released commit is still there, or leads to its new place.
-func TestReleasedNames(t *testing.T) {
-	released, err := os.ReadFile("testdata/released.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for name := range strings.FieldsSeq(string(released)) {
-		if _, err := Read(name); err != nil && Moved()[name] == "" {
-			t.Errorf("%s: %v; add its new place to docs/moved.txt", name, err)
-		}
-	}
-
-	for old, target := range Moved() {
-		if _, err := Read(old); err == nil {
-			t.Errorf("docs/moved.txt hides the page %s", old)
-		}
-		name, anchor, _ := strings.Cut(target, "#")
-		if g, err := Read(name); err != nil || (anchor != "" && !strings.Contains(string(g.Body), ` id="`+anchor+`"`)) {
-			t.Errorf("docs/moved.txt: %s leads to %s, which does not exist", old, target)
 		}
 	}
 }

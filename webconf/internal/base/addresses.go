@@ -44,22 +44,3 @@ func PathOn(here, node, path string) string {
 	}
 	return paths.On(node, path)
 }
-
-// MovedTo returns the handler of a released address whose page is now a part of another. It keeps the order and the page of its table.
-func MovedTo(address string) func(*Call) error {
-	return func(c *Call) error {
-		to, err := url.Parse(address)
-		if err != nil {
-			return err
-		}
-
-		query := to.Query()
-		for _, name := range []string{"sort", "page"} {
-			if value := c.QueryParam(name); value != "" {
-				query.Set(name, value)
-			}
-		}
-		to.RawQuery = query.Encode()
-		return c.SeeOther(to.String())
-	}
-}

@@ -31,9 +31,6 @@ func guidePage(c *base.Call) error {
 	if name == "" || name == "index" {
 		return c.SeeOther(guides.Root)
 	}
-	if target, ok := guides.Moved()[name]; ok {
-		return c.SeeOther(guides.Root + "/" + target)
-	}
 
 	if f, ok := guides.Open(name); ok {
 		defer f.Content.Close()

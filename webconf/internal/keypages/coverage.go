@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
-	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keylist"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
@@ -22,15 +21,6 @@ type coverageCell struct {
 	Why  string // it is not present, and what to do
 	Path string // of the page that settles it; empty where there is none
 	For  string // how long it is so, and what becomes of it; empty where neither is known
-}
-
-// formerCoveragePage leads from the released address of the list by node to the list of keys.
-func formerCoveragePage(c *base.Call) error {
-	filter, err := coverageFilter(c)
-	if err != nil {
-		return err
-	}
-	return base.MovedTo(filter.Path(paths.KeysByNode))(c)
 }
 
 // nodeColumns returns a column for each node or, if short, one for the nodes that lack a key.

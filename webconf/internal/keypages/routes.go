@@ -22,12 +22,10 @@ func keyRoutes() []base.Route {
 		base.Get(paths.Keys, fsm.MayView, keysPage),
 		base.Get("/inventory.csv", fsm.MayView, base.FileOf(api.DownloadInventoryCSV)),
 		base.Get("/inventory.cdx.json", fsm.MayView, base.FileOf(api.DownloadInventoryCycloneDX)),
-		base.Get("/coverage", fsm.MayView, formerCoveragePage),
 		base.Get("/coverage.csv", fsm.MayView, coverageCSV),
 		base.Get("/coverage.json", fsm.MayView, coverageJSON),
 		base.Get("/coverage/events", fsm.MayView, coverageEvents),
 
-		base.Get("/coverage/destroyed", fsm.MayView, base.MovedTo(paths.DestroyedKeys)),
 		base.Get("/coverage/:label/:fingerprint/destroy", fsm.MayView, destroyPage),
 		base.Post("/coverage/:label/:fingerprint/destroy", fsm.MayManageKeys, base.WithObject(keyDetails, destroyKey)),
 

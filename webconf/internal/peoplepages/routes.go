@@ -65,7 +65,6 @@ func loginRoutes() []base.Route {
 func peopleRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/people", fsm.MayView, base.WithList("/people", peoplePage)),
-		base.Get("/roles", fsm.MayView, base.MovedTo(paths.Roles)),
 		base.Get("/new-person", fsm.MayManageAccounts, newPersonPage),
 		base.Post("/new-person", fsm.MayManageAccounts, newPerson),
 		base.Get("/people/:name", fsm.MayView, base.WithObject(findPerson, personPage)),

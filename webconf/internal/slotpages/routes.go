@@ -18,8 +18,6 @@ func Routes() []base.Route {
 func slotRoutes() []base.Route {
 	return []base.Route{
 		base.Get(paths.Slots, fsm.MayView, slotsPage),
-		base.Get("/custody", fsm.MayView, base.MovedTo(paths.CodeHolders)),
-		base.Get("/restart", fsm.MayView, base.MovedTo(paths.RestartForecast)),
 
 		base.Get("/new-slot", fsm.MayManageSlots, newSlotPage).Forwardable(), // not below /slots/, where it could be a label
 		base.Post("/new-slot", fsm.MayManageSlots, newSlot).
@@ -83,7 +81,6 @@ func codeRoutes() []base.Route {
 		base.Post("/slots/:label/prepare", fsm.MayActivate, prepareCode).
 			Selectable("Enter the current authentication code of slot"),
 
-		base.Get("/activate", fsm.MayView, base.MovedTo(paths.Activation)),
 		base.Post("/activate", fsm.MayActivate, activateAll),
 	}
 }
