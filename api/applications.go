@@ -60,7 +60,7 @@ type PutApplicationRequest struct {
 var RemoveApplication = declare[None](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
 	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
-	Risky: []string{"applications remove", "programs remove"},
+	Risky: []string{"applications remove"},
 }, exampleApplication)
 
 // RestartApplication restarts an application on this node now, without waiting for its slots or for other

@@ -154,7 +154,7 @@ type ImportCertificateRequest struct {
 var PutCertificateBack = declare[issuing.Status](Spec{
 	Name: "PutCertificateBack", Summary: "Put an earlier certificate back",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/put-back", May: fsm.MayManageKeys, Reach: Network,
-	Risky: []string{"keys put-back-certificate"},
+	Risky: []string{"keys certificate-history"},
 }, PutCertificateBackRequest{KeyRef: exampleKey, SHA256: "5f3a9c01"})
 
 // PutCertificateBackRequest is the request of PutCertificateBack.

@@ -87,7 +87,7 @@ type NodeLosses struct {
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
 	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network,
-	Risky: []string{"nodes remove", "cluster remove"},
+	Risky: []string{"nodes remove"},
 }, RemoveNodeRequest{NodeRef: exampleNode})
 
 // RemoveNodeRequest is the request of RemoveNode.
@@ -105,7 +105,7 @@ type RemoveNodeRequest struct {
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
 	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes,
-	Risky: []string{"nodes replace", "cluster replace"},
+	Risky: []string{"nodes replace"},
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
 // ReplaceNodeRequest is the request of ReplaceNode.

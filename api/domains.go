@@ -17,7 +17,7 @@ var GetDomain = declare[domains.View](Spec{
 var HoldCeremony = declare[domains.View](Spec{
 	Name: "HoldCeremony", Summary: "Hold a ceremony for the key domain of a slot",
 	Method: post, Path: "/slots/:slot/domain", May: fsm.MayManageSlots, Reach: Network,
-	Risky: []string{"domains create", "domains join", "domains relock", "domains replace", "domains spare", "domains remove-spare"},
+	Risky: []string{"domains create", "domains join", "domains relock", "domains replace", "domains spare"},
 }, CeremonyRequest{SlotRef: exampleSlot, Request: domains.Request{Step: domains.Join}})
 
 // CreateSpareCode returns a new spare code for the key domain of a slot, once. It takes effect only

@@ -72,7 +72,7 @@ var EscrowKey = declare[escrow.View](Spec{
 var RecoverEscrowedKey = declare[StartedJob](Spec{
 	Name: "RecoverEscrowedKey", Summary: "Recover a key from escrow",
 	Method: post, Path: "/escrow/keys/recover", May: fsm.MayRecover, Reach: Network,
-	Risky: []string{"keys restore", "escrow recover"},
+	Risky: []string{"keys restore"},
 }, escrow.Recovery{Key: "root-ca"})
 
 // RemoveEscrowedKey deletes the copy of a key in escrow. The key stays on its tokens.

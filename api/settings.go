@@ -17,7 +17,7 @@ var GetSettings = declare[settings.View](Spec{
 var ChangeSettings = declare[settings.View](Spec{
 	Name: "ChangeSettings", Summary: "Change settings of the cluster",
 	Method: put, Path: "/cluster/settings", May: fsm.MayManageNodes, Reach: Network,
-	Risky: []string{"cluster settings", "cluster set"},
+	Risky: []string{"cluster settings"},
 }, ChangeSettingsRequest{Values: map[string]string{"session_idle": "20m"}})
 
 // ChangeSettingsRequest is the request of ChangeSettings.

@@ -121,14 +121,14 @@ type OpenSigningClientRequest struct {
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Open a client without a period",
 	Method: post, Path: "/signing-clients/:name/resume", May: fsm.MayManageKeys, Lenient: true,
-	Risky: []string{"clients resume"},
+	Risky: []string{"clients open"},
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
 	Method: del, Path: "/signing-clients/:name", May: fsm.MayManageKeys, Reach: Network,
-	Risky: []string{"clients remove", "programs remove"},
+	Risky: []string{"clients remove"},
 }, exampleSigningClient)
 
 // SigningClientRef names a client.

@@ -29,7 +29,7 @@ var ReleaseKeys = declare[keysync.Decided](Spec{
 var RestoreRemovedKeys = declare[keysync.Decided](Spec{
 	Name: "RestoreRemovedKeys", Summary: "Restore keys on nodes where they were removed",
 	Method: post, Path: "/sync/restore", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
-	Risky: []string{"keys restore", "sync restore"},
+	Risky: []string{"keys restore"},
 }, exampleKeyChoice)
 
 // KeepKeys stops the other nodes from deleting keys that a program has deleted on one. The keys are

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/proc"
 	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 func main() {
@@ -86,11 +87,21 @@ The exit status is 0 for success, and 1 for a failure or wrong usage. The comman
 		SilenceErrors: true,
 	}
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", " | usages"))
+	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(enrollCommand(), credentialCommand(), agentCommand(), runCommand(), statusCommand(), copyModuleCommand(), pingCommand(), versionCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}
 	return root
+}
+
+// flagError names the way to JSON for those who try --json.
+func flagError(c *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if ok && unknown.GetSpecifiedName() == "json" && c.Flag("output") != nil {
+		return fmt.Errorf("%w. For JSON, use -o json", err)
+	}
+	return err
 }
 
 func dirFlag(c *cobra.Command, dir *string) {
@@ -102,7 +113,7 @@ func socketFlag(c *cobra.Command, socket *string) {
 		"the `path` of the agent's socket; KEYFERRY_CLIENT_SOCKET sets it for the module too")
 }
 
-// formatFlag adds -o, and its released form --json.
+// formatFlag adds -o.
 func formatFlag(c *cobra.Command, asJSON *bool) {
 	c.Flags().FuncP("output", "o", "output `format`: table (default) or json", func(format string) error {
 		if *asJSON = format == "json"; !*asJSON && format != "table" {
@@ -110,8 +121,6 @@ func formatFlag(c *cobra.Command, asJSON *bool) {
 		}
 		return nil
 	})
-	c.Flags().BoolVar(asJSON, "json", false, "the same as -o json")
-	c.Flags().Lookup("json").Hidden = true
 }
 
 func printJSON[T any](w io.Writer, v T) error {

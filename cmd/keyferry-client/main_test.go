@@ -78,7 +78,7 @@ func TestPINFiles(t *testing.T) {
 
 func TestStatusWithoutAgent(t *testing.T) {
 	dir := t.TempDir()
-	out, err := run("", "status", "--json", "--dir", dir, "--socket", dir+"/agent.sock")
+	out, err := run("", "status", "-o", "json", "--dir", dir, "--socket", dir+"/agent.sock")
 	var r agent.Report
 	if !errors.Is(err, errReported) || json.Unmarshal([]byte(out), &r) != nil || r.Works || len(r.Problems) != 2 {
 		t.Errorf("%v\n%s", err, out)

@@ -26,6 +26,12 @@ func interpret(root *cobra.Command, args []string) (reading, error) {
 	c, rest := find(root, words)
 	typed := words[:len(words)-len(rest)]
 
+	if len(rest) > 0 {
+		if err := refuseRenamed(c, rest[0]); err != nil {
+			return r, err
+		}
+	}
+
 	if isGuess(c, typed, rest) {
 		s := readSentence(root, words)
 		meant, others := s.commands()
@@ -33,13 +39,13 @@ func interpret(root *cobra.Command, args []string) (reading, error) {
 		case s.verb == "approve" && (s.noun == noWord || s.noun == "approvals"):
 			return r, base.UsageError(`people approve in WebConf, on the page Approvals. "keyferry approvals list" shows the requests`)
 		case len(others) > 0:
-			return r, base.UsageError(`there is no command %q. Did you mean "keyferry %s"?`, strings.Join(s.typed, " "), strings.Join(others, `" or "keyferry `))
+			return r, noSuchCommand(strings.Join(s.typed, " "), others)
 		case meant != "":
 			c, _ = find(root, strings.Fields(meant))
 			typed = s.typed
 			r.args = slices.Concat(args[:n], strings.Fields(meant), s.rest)
 			if !s.hasOnlyNamesOf(c) {
-				r.notes = append(r.notes, fmt.Sprintf("Running %q.", listedName(c)+strings.TrimPrefix("keyferry "+meant, c.CommandPath())))
+				r.notes = append(r.notes, fmt.Sprintf("Running %q.", "keyferry "+meant))
 			}
 		case s.command != nil && s.command != c && !s.verbFirst: // its own error names the verb, and suggests others
 			r.args = slices.Concat(args[:n], strings.Fields(s.noun), []string{s.verb}, s.rest)
@@ -48,6 +54,11 @@ func interpret(root *cobra.Command, args []string) (reading, error) {
 
 	r.notes = append(r.notes, remarksOn(c, typed)...)
 	return r, nil
+}
+
+// noSuchCommand refuses some words, and names the commands that they may mean.
+func noSuchCommand(typed string, candidates []string) error {
+	return base.UsageError(`there is no command %q. Did you mean "keyferry %s"?`, typed, strings.Join(candidates, `" or "keyferry `))
 }
 
 // commonFlags returns how many words at the beginning are -o or global flags, each of which has a value.

@@ -23,12 +23,12 @@ func TestGuesses(t *testing.T) {
 		"list users": "people list", "list-keys": "keys list", "generate key ca root": "keys create", "key gen ca root": "keys create",
 		"show logs": "audit list", "audit log": "audit list", "show slots": "slots list", "slot status -o json": "slots list", "info": "status",
 		"add backup destination nas sftp://nas/b": "backup destinations create", "destinations": "backup destinations list", "crls": "keys crl list",
-		"crl generate ca root": "keys crl sign", "crl export ca root --file f": "keys crl download", "sign csr ca root www.csr": "keys sign-request",
+		"crl generate ca root": "keys crl sign", "crl export ca root --file f": "keys crl show", "sign csr ca root www.csr": "keys sign-request",
 		"user del anna": "people remove", "user lock anna": "people disable", "client disable ci": "clients close", "slot unlock ca": "slots activate",
 		"slot change-pin ca": "slots change-code", "key recover ca root": "keys restore", "whoami": "api-tokens show", "drivers": "hsm modules list",
 		"config set notice hello": "cluster settings", "--socket s events tail": "audit list", "backup run": "backup create",
 		"show version": "version", "get status": "status", "status slots": "slots list", "cluster settings show": "cluster settings",
-		"key search root": "keys list",
+		"key search root": "keys list", "cluster status": "status", "notifications ls": "notifications",
 	} {
 		if c, _, err := parse(strings.Fields(line)...); err != nil || c.CommandPath() != "keyferry "+want {
 			t.Errorf("%s: %s, %v", line, c.CommandPath(), err)
@@ -61,9 +61,9 @@ func TestApproveNamesWebConf(t *testing.T) {
 func TestGuessesAreExplained(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"partition ls": `Running "keyferry slots list".`, "crl export ca root": `Running "keyferry keys crl show --file".`, "token list": "tokens of HSMs",
+		"partition ls": `Running "keyferry slots list".`, "crl export ca root": `Running "keyferry keys crl show".`, "token list": "tokens of HSMs",
 		"logs": "journalctl", "sync status": "sync waiting",
-		"tokens remove ci": "", "api-tokens list": "", "slots ls": "", "get nodes": "", "create slot ca": "", "sync list": "", "coverage": "",
+		"tokens remove ci": "", "api-tokens list": "", "slots ls": "", "get nodes": "", "create slot ca": "", "sync list": "",
 	} {
 		var notes bytes.Buffer
 		a := newApp(nil, io.Discard, &notes)
@@ -149,7 +149,7 @@ func TestVocabulary(t *testing.T) {
 		}
 		for command := range strings.SplitSeq(p.commands, ", ") {
 			c, rest := find(root, strings.Fields(command))
-			if startsWithWord(rest) || (c.Hidden && listedName(c) == c.CommandPath()) {
+			if startsWithWord(rest) || c.Hidden {
 				t.Errorf("%s %s leads to %q", p.noun, p.verbs, command)
 			}
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Commands have the form "keyferry NOUN VERB", such as "slots create". This file adds what they all share: aliases, common flags, the names of
-// earlier releases, and helpful errors for wrong usage.
+// Commands have the form "keyferry NOUN VERB", such as "slots create". This file adds what they all share: aliases, common flags, and
+// helpful errors for wrong usage.
 
 // applyRules gives a command and those below it what all commands have in common, so that none has to ask for it.
 // TestCommandsFollowTheRules checks what cannot be added automatically.
@@ -38,23 +38,15 @@ func applyRules(a *base.App, c *cobra.Command) {
 		c.Flag("yes").Hidden = true
 	}
 
-	acceptOldFlags(c)
 	checkUsage(a, c)
 	addCompletion(a, c)
 }
 
 // addList gives the verb "list" to a noun that lists its objects without a verb.
 func addList(noun *cobra.Command) {
-	if noun.Runnable() && noun.HasSubCommands() && subcommand(noun, "list") == nil {
+	if noun.Runnable() && noun.HasSubCommands() && subcommand(noun, "list") == nil && !base.IsOverview(noun) {
 		base.AddVerb(noun, "list", strings.Split(noun.Short, ";")[0])
 	}
-}
-
-// formerly gives a command the name that it had in an earlier release, and hides it from help, so that the old command line keeps working.
-func formerly(name string, c *cobra.Command) *cobra.Command {
-	c.Use = name + strings.TrimPrefix(c.Use, c.Name())
-	c.Hidden = true
-	return c
 }
 
 // subcommand returns the command below c with a name or alias, or nil.
@@ -112,27 +104,6 @@ func otherNumber(noun string) string {
 		return stem + "ies"
 	}
 	return noun + "s"
-}
-
-// oldFlags maps the released names of flags to the current ones.
-var oldFlags = map[string]string{
-	"act": "action", "not-extractable": "non-extractable", "result": "result-file", "seal": "non-extractable", "use": "purpose",
-	"uses-of-keys": "purposes-of-keys",
-}
-
-func acceptOldFlags(c *cobra.Command) {
-	current := map[string]string{}
-	for old, name := range oldFlags {
-		if c.Flags().Lookup(name) != nil && c.Flags().Lookup(old) == nil {
-			current[old] = name
-		}
-	}
-	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if now, renamed := current[name]; renamed {
-			name = now
-		}
-		return pflag.NormalizedName(name)
-	})
 }
 
 // checkUsage makes a command refuse wrong arguments and flags before it does anything, and say what it expects.
@@ -222,7 +193,7 @@ var foreignFlags = map[string]string{"subject": "name", "subj": "name", "cn": "n
 
 // similarFlags returns the flags of a command that somebody may have meant by a name.
 func similarFlags(c *cobra.Command, name string) (meant []string) {
-	if ours := foreignFlags[name]; c.Flag(ours) != nil && !c.Flag(ours).Hidden {
+	if ours := cmp.Or(foreignFlags[name], renamedFlags[name]); c.Flag(ours) != nil && !c.Flag(ours).Hidden {
 		return []string{ours}
 	}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -242,6 +213,10 @@ func isSimilar(word, name string) bool {
 
 func unknownCommand(c *cobra.Command, words []string) error {
 	word := words[0]
+	if err := refuseRenamed(c, word); err != nil {
+		return err
+	}
+
 	meant := suggestions(c, word)
 	show := subcommand(c, "show")
 	if len(meant) == 0 && show != nil && len(placeholders(show)) == 1 {

@@ -47,7 +47,7 @@ var within = map[string][]string{
 }
 
 // views has the words that show something without a verb. People may put one before them.
-const views = "status health version forecast coverage"
+const views = "status health version forecast"
 
 // A verb is a kind of action. A word for it leads to the command of a noun that has one of our names for it.
 type verb struct {
@@ -79,7 +79,6 @@ var meanings = []phrase{
 	{"-", "show test health ping overview doctor", "status"},
 	{"-", "version", "version"},
 	{"-", "forecast", "forecast"},
-	{"-", "coverage", "keys list"},
 	{"-", "whoami", "api-tokens show"},
 	{"-", "activate", "slots activate"},
 	{"-", "deactivate", "slots deactivate"},
@@ -94,6 +93,8 @@ var meanings = []phrase{
 	{"backup", "run start take", "backup create"},
 	{"backup", "schedule", "backup plan"},
 	{"backup", "history", "backup list"},
+	{"backup checklist", "list show", "backup checklist"},
+	{"backup destinations", "test", "backup test"},
 	{"ca", "- list", "keys crl list"},
 	{"ca", "show", "keys certificate"},
 	{"ca", "sign issue", "keys sign-request"},
@@ -111,7 +112,7 @@ var meanings = []phrase{
 	{"cluster", "create", "init"},
 	{"cluster", "join", "join"},
 	{"cluster", "list", "nodes list"},
-	{"cluster", "test health ping leader", "status"},
+	{"cluster", "show test health ping leader", "status"},
 	{"config", "- list show change", "cluster settings"},
 	{"config", "test", "serve --check"},
 	{"config", "reload", "reload"},
@@ -123,12 +124,13 @@ var meanings = []phrase{
 	{"keys", "search find", "keys list --text"},
 	{"keys", "revoke", "keys crl revoke"},
 	{"keys crl", "create update renew issue refresh", "keys crl sign"},
-	{"keys crl", "export", "keys crl download"},
+	{"keys crl", "export", "keys crl show"},
 	{"log", "- list show tail", "audit list"},
 	{"log", "export", "audit export"},
 	{"log", "verify", "audit verify"},
 	{"nodes", "join", "join"},
 	{"nodes", "test health ping", "nodes show"},
+	{"notifications", "list show", "notifications"},
 	{"notifications", "create", "notifications recipients create"},
 	{"notifications", "remove", "notifications recipients remove"},
 	{"notifications recipients", "test", "notifications test"},
@@ -169,6 +171,7 @@ var candidates = []phrase{
 	{"certificates", "issue", "keys sign-request, keys certify"},
 	{"certificates", "add", "keys import-certificate, keys certify"},
 	{"cluster", "add register", "nodes invite"},
+	{"cluster", "remove", "nodes remove"},
 	{"config", "edit init", "configure, cluster settings"},
 	{"csr", "- list show", "keys request, keys sign-request, keys certificate-history"},
 	{"domains", "list show", "slots list, domains show"},

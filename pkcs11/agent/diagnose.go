@@ -134,7 +134,7 @@ func onlyDecrypts(w p11client.Welcome, key p11client.Object) bool {
 	return key.Class == p11client.PrivateKey && !w.May(p11client.RightSign) && (w.May(p11client.RightDerive) || w.May(p11client.RightDecrypt))
 }
 
-// shortFingerprint is the number of digits that "keyferry coverage" shows.
+// shortFingerprint is the number of digits that "keyferry keys list" shows.
 const shortFingerprint = 16
 
 // namedKeys returns the private and secret keys. A key without a label gets its certificate's label, as in Java and in WebConf.

@@ -76,7 +76,7 @@ func nameOf(c *cobra.Command, words []string, certain bool) (named string, liste
 	return strings.Join(words[:n], " "), listed
 }
 
-// textsOf returns the strings of a Go file, and the lines of a template or a page. It stops at the table of hidden commands.
+// textsOf returns the strings of a Go file, and the lines of a template or a page.
 func textsOf(repository fs.FS, name string) (list []snippet, _ error) {
 	isPage := name == "README.md" || (strings.HasPrefix(name, "docs/") && path.Ext(name) == ".md")
 	if path.Ext(name) != ".go" && path.Ext(name) != ".html" && !isPage {
@@ -88,8 +88,7 @@ func textsOf(repository fs.FS, name string) (list []snippet, _ error) {
 		return goStrings(content), err
 	}
 
-	before, _, _ := strings.Cut(string(content), OtherNamesTitle)
-	for i, line := range strings.Split(before, "\n") {
+	for i, line := range strings.Split(string(content), "\n") {
 		list = append(list, snippet{i + 1, line})
 	}
 	return list, err
@@ -109,6 +108,3 @@ func goStrings(source []byte) (list []snippet) {
 		}
 	}
 }
-
-// OtherNamesTitle is the heading of the table of hidden commands, which ends the reference of a program.
-const OtherNamesTitle = "### Other names"

@@ -22,7 +22,7 @@ problems and requests that they are being notified of. More in docs/guides/notif
 		RunE: base.Call(a, api.GetNotifications, nil, notificationsTable),
 	})
 	c.AddCommand(notificationsTest(a), notificationRecipients(a))
-	return c
+	return base.Overview(c)
 }
 
 func notificationsTable(o notify.Overview, row func(...any)) {

@@ -29,7 +29,7 @@ docs/guides/notifications.md.`,
 		}),
 	})
 
-	c.AddCommand(recipientCreate(a), notificationsTest(a), a.AddOutputFlag(&cobra.Command{
+	c.AddCommand(recipientCreate(a), a.AddOutputFlag(&cobra.Command{
 		Use:     "remove NAME",
 		Short:   "Remove a recipient from all nodes",
 		Example: "  keyferry notifications recipients remove pki-team",

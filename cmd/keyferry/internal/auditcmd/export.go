@@ -57,7 +57,7 @@ the export continues past --until, up to the entry with that record.`,
 			})
 		},
 	}
-	a.FileFlag(c, &file)
+	base.FileFlag(c, &file)
 	c.Flags().StringVar(&since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
 	c.Flags().StringVar(&until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
 	return c

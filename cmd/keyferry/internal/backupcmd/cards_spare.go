@@ -97,7 +97,7 @@ lost. Without the card, the file opens nothing.`,
 		},
 	}
 
-	a.FileFlag(c, &file)
+	base.FileFlag(c, &file)
 	return c
 }
 

@@ -52,7 +52,7 @@ More in docs/guides/backups.md.`,
 
 	c.AddCommand(finish)
 	base.AddVerb(c, "show", "Show what a change of the recovery code or the smart cards needs")
-	return c
+	return base.Overview(c)
 }
 
 func changeTable(p change.Plan, row func(...any)) {

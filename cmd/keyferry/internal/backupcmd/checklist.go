@@ -27,7 +27,7 @@ docs/reference/restores.md.`,
 		RunE: base.Call(a, api.GetChecklist, nil, checklistTable),
 	}
 	c.AddCommand(dismissItem(a))
-	return c
+	return base.Overview(c)
 }
 
 func checklistTable(l checklist.List, row func(...any)) {

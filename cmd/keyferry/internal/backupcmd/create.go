@@ -15,9 +15,8 @@ import (
 func backupCreate(a *base.App) *cobra.Command {
 	var file string
 	c := &cobra.Command{
-		Use:     "create",
-		Aliases: []string{"now"},
-		Short:   "Create a backup now",
+		Use:   "create",
+		Short: "Create a backup now",
 		Long: `Create a backup and store it in each destination of this node. With --file, write it to a file on
 this machine instead; such a file does not count as a stored backup. An existing backup in that
 file is replaced only if the new one has all its keys.`,

@@ -25,7 +25,7 @@ node. More in docs/guides/backups.md.`,
 		RunE:    func(c *cobra.Command, _ []string) error { return listDestinations(c.Context(), a) },
 	})
 
-	c.AddCommand(destinationCreate(a), backupTest(a), a.AddOutputFlag(&cobra.Command{
+	c.AddCommand(destinationCreate(a), a.AddOutputFlag(&cobra.Command{
 		Use:     "remove NAME",
 		Short:   "Remove a destination from all nodes; its files stay",
 		Example: "  keyferry backup destinations remove nas",

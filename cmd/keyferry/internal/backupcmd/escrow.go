@@ -25,7 +25,7 @@ without one, nobody can recover a key.`,
 	}
 
 	named := base.FromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
-	c.AddCommand(escrowCreate(a), escrowAdd(a), escrowRecover(a),
+	c.AddCommand(escrowCreate(a), escrowAdd(a),
 		&cobra.Command{
 			Use:   "activate MASTERKEY",
 			Short: "Use another master escrow key of a slot for new keys",

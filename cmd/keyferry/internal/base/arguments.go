@@ -23,6 +23,14 @@ func IfChanged[T any](c *cobra.Command, flag string, value T) *T {
 	return &value
 }
 
+// OnlyWith refuses flags that were given without the flag that they belong to.
+func OnlyWith(c *cobra.Command, missing string, flags ...string) error {
+	if i := slices.IndexFunc(flags, c.Flags().Changed); i >= 0 {
+		return UsageError("--%s needs --%s", flags[i], missing)
+	}
+	return nil
+}
+
 // SlotArg is the RequestFunc of a command whose only argument is a slot.
 func SlotArg(_ *cobra.Command, args []string) (api.SlotRef, error) { return SlotRef(args), nil }
 

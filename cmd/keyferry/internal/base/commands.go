@@ -25,6 +25,17 @@ func Plain(c *cobra.Command) *cobra.Command {
 // IsPlain reports whether Plain has marked a command.
 func IsPlain(c *cobra.Command) bool { return c.Annotations[plainNote] != "" }
 
+const overviewNote = "overview"
+
+// Overview marks a noun that shows something else than a list of its objects. It does not get the verb "list".
+func Overview(c *cobra.Command) *cobra.Command {
+	c.Annotations = map[string]string{overviewNote: "true"}
+	return c
+}
+
+// IsOverview reports whether Overview has marked a command.
+func IsOverview(c *cobra.Command) bool { return c.Annotations[overviewNote] != "" }
+
 const repeatsNote = "repeats"
 
 // RepeatsNoun reports whether AddVerb has added a command.

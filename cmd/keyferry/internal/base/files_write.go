@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/hsm"
@@ -21,25 +19,19 @@ type SavedFile struct {
 	File string `json:"file"`
 }
 
-// otherFormats are values of -o by which people mean a format, not a file.
-var otherFormats = strings.Fields("json table yaml yml csv tsv text txt plain raw wide jsonl ndjson xml toml html pem der")
+// FileUsage is the help of --file for a file that a command writes.
+const FileUsage = "`file` to write, or - for standard output"
 
-// FileFlag adds --file to a command that always writes a file. Such commands were released with -o for that, so -o also takes a file
-// whose name is not a format.
-func (a *App) FileFlag(c *cobra.Command, file *string) {
-	c.Flags().StringVar(file, "file", "", "`file` to write, or - for standard output")
-	output := c.Flags().StringP("output", "o", "", "output `format`: table or json")
+// ErrNoFile refuses a command that writes a file, and lacks --file.
+var ErrNoFile = errors.New("name the file to write with --file")
+
+// FileFlag adds --file to a command that always writes a file.
+func FileFlag(c *cobra.Command, file *string) {
+	c.Flags().StringVar(file, "file", "", FileUsage)
 	check := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
-		switch {
-		case *file == "" && slices.Contains(otherFormats, strings.ToLower(*output)) && !IsFormat(*output):
-			return fmt.Errorf("-o must be table or json, not %q, and does not change the format of the file. Name the file to write with --file", *output)
-		case *file == "" && *output != "" && !IsFormat(*output):
-			*file = *output
-		case *file == "":
-			return errors.New("name the file to write with --file")
-		case *output != "":
-			a.Format = *output
+		if *file == "" {
+			return ErrNoFile
 		}
 		return check(c, args)
 	}

@@ -1,9 +1,6 @@
 package certcmd
 
 import (
-	"bytes"
-	"errors"
-
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -17,7 +14,7 @@ func keysCRL(a *base.App) *cobra.Command {
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and signing need its slot to be active.`,
 	}
-	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlDownload(a), crlImport(a), crlConfirm(a))
+	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlImport(a), crlConfirm(a))
 	return c
 }
 
@@ -95,34 +92,4 @@ func crlSign(a *base.App) *cobra.Command {
 
 	previewFlags(c, "CRL", &dryRun, &q.Planned)
 	return a.AddOutputFlag(c)
-}
-
-func crlDownload(a *base.App) *cobra.Command {
-	var file string
-	var asPEM bool
-	c := &cobra.Command{
-		Use:   "download SLOT KEY --file FILE",
-		Short: "Save the current CRL",
-		Long: `Save the current CRL of a CA key. Publish it in DER at the CRL address in the certificates that the CA
-has issued. OpenSSL and nginx read PEM.`,
-		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			if file == "" && !asPEM {
-				return errors.New("name a file with --file, or print the CRL as text with --pem")
-			}
-			var der bytes.Buffer
-			if err := base.CopyFile(c.Context(), a.Client(), api.DownloadCRL, base.KeyRef(args), &der); err != nil {
-				return err
-			}
-			content := der.Bytes()
-			if asPEM {
-				content = issuing.CRLPEM(content)
-			}
-			return savePublic(a, file, content)
-		},
-	}
-
-	c.Flags().StringVar(&file, "file", "", "`file` to write, or - for standard output")
-	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
-	return c
 }

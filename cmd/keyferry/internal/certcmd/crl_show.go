@@ -1,7 +1,9 @@
 package certcmd
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -13,12 +15,27 @@ import (
 )
 
 func crlShow(a *base.App) *cobra.Command {
-	return a.AddOutputFlag(&cobra.Command{
-		Use:     "show SLOT KEY",
-		Short:   "Show the CRL of a CA key, and the certificates that it has signed",
+	var file string
+	var asPEM bool
+	c := &cobra.Command{
+		Use:   "show SLOT KEY",
+		Short: "Show the CRL of a CA key with the certificates that it has signed, or download it",
+		Long: `Show the CRL of a CA key, and the certificates that it has signed.
+
+  keyferry keys crl show SLOT KEY --file FILE
+
+Save the current CRL of a CA key. Publish it in DER at the CRL address in the certificates that the CA
+has issued. OpenSSL and nginx read PEM.`,
 		Example: "  keyferry keys crl show RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			switch {
+			case file != "" || asPEM:
+				return downloadCRL(c.Context(), a, base.KeyRef(args), file, asPEM)
+			case c.Flags().Changed("file"):
+				return base.UsageError("name a file with --file, or print the CRL as text with --pem")
+			}
+
 			s, err := api.GetCRL.Call(c.Context(), a.Client(), base.KeyRef(args))
 			if err := showCRL(a, s, err); err != nil || a.Format == "json" || len(s.Certificates) == 0 {
 				return err
@@ -26,7 +43,25 @@ func crlShow(a *base.App) *cobra.Command {
 			fmt.Fprintln(a.Out)
 			return a.Print(s, func(row func(...any)) { issuedRows(s.Certificates, row) })
 		},
-	})
+	}
+
+	c.Flags().StringVar(&file, "file", "", base.FileUsage)
+	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
+	return c
+}
+
+// downloadCRL saves the current CRL of a CA key. Without a file, it prints it.
+func downloadCRL(ctx context.Context, a *base.App, key api.KeyRef, file string, asPEM bool) error {
+	var der bytes.Buffer
+	if err := base.CopyFile(ctx, a.Client(), api.DownloadCRL, key, &der); err != nil {
+		return err
+	}
+
+	content := der.Bytes()
+	if asPEM {
+		content = issuing.CRLPEM(content)
+	}
+	return savePublic(a, file, content)
 }
 
 func issuedRows(list []issuing.Issued, row func(...any)) {

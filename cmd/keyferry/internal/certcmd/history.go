@@ -1,6 +1,7 @@
 package certcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -11,35 +12,38 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func keysPutBack(a *base.App) *cobra.Command {
-	var q api.PutCertificateBackRequest
-	c := &cobra.Command{
-		Use:   "put-back-certificate SLOT KEY SHA256",
-		Short: "Put an earlier certificate of a key back",
-		Long: `Make an earlier certificate of a key its current one. "keyferry keys certificate-history" lists them; the
-first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
-		Args: cobra.ExactArgs(3),
-		RunE: func(c *cobra.Command, args []string) error {
-			q.KeyRef = base.KeyRef(args)
-			q.SHA256 = args[2]
-			status, err := api.PutCertificateBack.Call(c.Context(), a.Client(), q)
-			return showCertificate(a, status, err)
-		},
-	}
-
-	base.ConfirmFlag(c, &q.Consent)
-	return c
-}
-
 func keysCertificateHistory(a *base.App) *cobra.Command {
 	var save, file string
+	var putBack bool
+	var consent issuing.Consent
 	c := &cobra.Command{
 		Use:   "certificate-history SLOT KEY",
-		Short: "List or save earlier and issued certificates",
-		Long: "List the pending request of a key, its earlier certificates, and the last ones that it has signed.\n" +
-			`"keyferry keys crl show" lists all certificates that Keyferry has recorded as signed by the key.`,
-		Args: cobra.ExactArgs(2),
+		Short: "List or save earlier and issued certificates, or put an earlier one back",
+		Long: `List the pending request of a key, its earlier certificates, and the last ones that it has signed.
+"keyferry keys crl show" lists all certificates that Keyferry has recorded as signed by the key.
+
+  keyferry keys certificate-history SLOT KEY SHA256 --put-back
+
+Make an earlier certificate of a key its current one. "keyferry keys certificate-history" lists them; the
+first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
+		Args: func(c *cobra.Command, args []string) error {
+			if putBack && len(args) != 3 {
+				return base.UsageError("--put-back needs the slot, the key and the SHA-256 of the certificate")
+			}
+			if putBack {
+				return nil
+			}
+			return cmp.Or(base.OnlyWith(c, "put-back", "confirm", "dry-run"), cobra.ExactArgs(2)(c, args))
+		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if putBack {
+				q := api.PutCertificateBackRequest{KeyRef: base.KeyRef(args)}
+				q.SHA256 = args[2]
+				q.Consent = consent
+				status, err := api.PutCertificateBack.Call(c.Context(), a.Client(), q)
+				return showCertificate(a, status, err)
+			}
+
 			if file != "" && save == "" {
 				return base.UsageError("--file needs --save, which says what to write")
 			}
@@ -57,6 +61,10 @@ func keysCertificateHistory(a *base.App) *cobra.Command {
 
 	c.Flags().StringVar(&save, "save", "", "write the certificate with this `SHA-256` and its chain, or the \"request\", to standard output")
 	publicFileFlag(c, &file)
+	c.Flags().BoolVar(&putBack, "put-back", false, "put an earlier certificate of a key back")
+	c.Flags().BoolVar(&consent.Confirm, "confirm", false, "with --put-back: accept the consequences that the command names without this flag")
+	c.MarkFlagsMutuallyExclusive("put-back", "save")
+	c.MarkFlagsMutuallyExclusive("put-back", "file")
 	return c
 }
 

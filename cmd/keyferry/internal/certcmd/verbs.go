@@ -9,7 +9,7 @@ import (
 func KeyVerbs(a *base.App) []*cobra.Command {
 	return []*cobra.Command{
 		keysCertify(a), keysRequest(a), keysSignRequest(a),
-		keysCertificate(a), keysImportCertificate(a), keysWriteCertificate(a), keysCertificateHistory(a), keysPutBack(a),
+		keysCertificate(a), keysImportCertificate(a), keysWriteCertificate(a), keysCertificateHistory(a),
 		keysCRL(a),
 	}
 }

@@ -16,9 +16,8 @@ import (
 // ClientsCommand returns "keyferry clients".
 func ClientsCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "clients",
-		Aliases: []string{"signing"},
-		Short:   "List the programs that use keys through Keyferry; create, open, close and remove them",
+		Use:   "clients",
+		Short: "List the programs that use keys through Keyferry; create, open, close and remove them",
 		Long: `A client is a program that uses the keys of one slot, with Keyferry's PKCS#11 module or over HTTPS.
 It runs on the nodes or on another machine, and needs no authentication code.`,
 		Args: cobra.NoArgs,
@@ -56,7 +55,7 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 		}),
 	}
 
-	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingOpen(a), signingClose(a), signingResume(a), signingRevoke(a))
+	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingOpen(a), signingClose(a), signingRevoke(a))
 	return c
 }
 

@@ -1,3 +1,3 @@
-// Package clientcmd has the commands for programs that use keys: "clients", "applications" and "programs".
+// Package clientcmd has the commands for programs that use keys: "clients" and "applications".
 // Files are named after the verbs of "clients", and after the other commands.
 package clientcmd

@@ -67,14 +67,3 @@ func parsePeriod(text string) (length time.Duration, valid bool) {
 	length += more
 	return length, length >= time.Second
 }
-
-// signingResume is the released name of "open". It keeps its own operation, which older nodes have too.
-func signingResume(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:    "resume CLIENT",
-		Short:  `Another name for "open" without a period`,
-		Hidden: true,
-		Args:   cobra.ExactArgs(1),
-		RunE:   a.Saying("The client {} is open.", base.Call(a, api.ResumeSigningClient, base.FromArgs(signingClientRef), nil)),
-	}
-}

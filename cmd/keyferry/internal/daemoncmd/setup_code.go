@@ -9,9 +9,8 @@ import (
 // SetupCodeCommand returns "keyferry setup-code".
 func SetupCodeCommand(a *base.App) *cobra.Command {
 	return &cobra.Command{
-		Use:     "setup-code",
-		Aliases: []string{"first-code"},
-		Short:   "Print a setup code for setting up this node in a browser",
+		Use:   "setup-code",
+		Short: "Print a setup code for setting up this node in a browser",
 		Long: `Print a setup code for setting up this node in WebConf, and the fingerprint of the certificate that
 the browser should show. On a new node, the code lets you create, join or restore a cluster. If the
 cluster has no account yet, the code lets you create the first administrator. The code is valid for

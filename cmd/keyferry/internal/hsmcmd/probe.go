@@ -25,7 +25,6 @@ type ProbeReport struct {
 func hsmProbe(a *base.App) *cobra.Command {
 	var try tryFlags
 	var initArgs string
-	var asJSON bool
 	c := &cobra.Command{
 		Use:   "probe LIBRARY",
 		Short: "Check what Keyferry can do with a PKCS#11 module",
@@ -58,9 +57,6 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 			if err != nil {
 				return err
 			}
-			if asJSON {
-				a.Format = base.FormatJSON
-			}
 
 			cfg := hsm.Config{Name: filepath.Base(path), Path: path, InitArgs: initArgs}
 			m := hsm.Start(cfg)
@@ -89,8 +85,6 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 
 	try.register(c)
 	c.Flags().StringVar(&initArgs, "init-args", "", "`text` for C_Initialize, which NSS needs")
-	c.Flags().BoolVar(&asJSON, "json", false, "print the whole report as JSON, like -o json")
-	c.Flags().MarkHidden("json")
 	return base.AddCheckFlag(c, "a step of --try has failed")
 }
 

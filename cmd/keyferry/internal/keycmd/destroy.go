@@ -163,21 +163,3 @@ func (p destroyProgress) words() string {
 	}
 	return text
 }
-
-func keysWithdrawDestruction(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "withdraw-destruction SLOT KEY",
-		Short: "Withdraw an order to destroy a key that no node has carried out",
-		Long: `Withdraw an order to destroy a key. This is possible until the first node has destroyed its copy,
-for example while the slot is closed. After that, use "keyferry keys restore".`,
-		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			d, err := api.WithdrawDestruction.Call(c.Context(), a.Client(), base.KeyRef(args))
-			if err == nil {
-				a.Result = d
-				_, err = fmt.Fprintf(a.Out, "The order is withdrawn. The key %s (%s) stays.\n", base.Printable(d.Key.Label), d.Key.Fingerprint)
-			}
-			return err
-		},
-	}
-}

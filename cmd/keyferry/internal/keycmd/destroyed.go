@@ -12,15 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func keysDestroyed(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "destroyed",
-		Short: "List destroyed keys, and the progress on each node",
-		Args:  cobra.NoArgs,
-		RunE:  base.Call(a, api.ListDestroyedKeys, nil, destroyedTable),
-	}
-}
-
 func destroyedTable(list []fsm.Destruction, row func(...any)) {
 	row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "", base.IfEmpty("No destroyed keys were found."))
 	for _, d := range list {

@@ -2,6 +2,7 @@ package keycmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -109,28 +110,6 @@ func existingExport(a *base.App, c *cobra.Command, args []string, q api.OpenExpo
 	return found, nil
 }
 
-func keysCloseExport(a *base.App) *cobra.Command {
-	var q api.CloseExportRequest
-	c := &cobra.Command{
-		Use:   "close-export SLOT [--recipient NAME]",
-		Short: "Close the exports of a slot before their time ends",
-		Long: `Close the exports of a slot, and withdraw the requests to open one. A security officer or a crypto officer
-does this, without approval. Keys that were exported stay with their recipients.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			q.Slot = args[0]
-			_, err := api.CloseExport.Call(c.Context(), a.Client(), q)
-			if q.Recipient != "" {
-				return a.Say(err, fmt.Sprintf("The export to %q is closed.", q.Recipient))
-			}
-			return a.Say(err, "All exports from slot "+q.Slot+" are closed.")
-		},
-	}
-
-	c.Flags().StringVar(&q.Recipient, "recipient", "", "the `name` of the recipient (default: all)")
-	return c
-}
-
 func keysExport(a *base.App) *cobra.Command {
 	var q api.ExportKeyRequest
 	var file, azureKey string
@@ -164,7 +143,7 @@ The slot must be active on this node.`,
 		},
 	}
 
-	a.FileFlag(c, &file)
+	base.FileFlag(c, &file)
 	c.Flags().StringVar(&q.Recipient, "recipient", "", "the `name` of the recipient, if several exports of the key are open")
 	c.Flags().StringVar(&q.Hash, "hash", "", "the `hash` of RSA-OAEP that the recipient expects: "+keywrap.HashNames+" (default sha256, for Azure sha1)")
 	c.Flags().BoolVar(&inBase64, "base64", false, "write base64 instead of raw bytes")
@@ -195,15 +174,48 @@ func wrappedTable(w export.Wrapped, file string, row func(...any)) {
 }
 
 func keysExports(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "exports",
-		Short: "List the open exports, and the keys that were exported",
-		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+	var closing bool
+	var q api.CloseExportRequest
+	c := &cobra.Command{
+		Use:   "exports [SLOT]",
+		Short: "List the open exports and the keys that were exported, or close exports",
+		Long: `List the open exports, and the keys that were exported.
+
+  keyferry keys exports SLOT [--recipient NAME] --close
+
+Close the exports of a slot, and withdraw the requests to open one. A security officer or a crypto officer
+does this, without approval. Keys that were exported stay with their recipients.`,
+		Args: func(c *cobra.Command, args []string) error {
+			if closing {
+				return cobra.ExactArgs(1)(c, args)
+			}
+			if len(args) > 0 {
+				return base.UsageError("name a slot only with --close: the list has all slots")
+			}
+			return base.OnlyWith(c, "close", "recipient")
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if closing {
+				q.Slot = args[0]
+				return closeExports(c.Context(), a, q)
+			}
+
 			list, err := api.ListExports.Call(c.Context(), a.Client(), api.None{})
 			return a.Show(list, err, func(row func(...any)) { exportsTable(list, row) })
 		},
 	}
+
+	c.Flags().BoolVar(&closing, "close", false, "close the exports of a slot before their time ends")
+	c.Flags().StringVar(&q.Recipient, "recipient", "", "with --close: the `name` of the recipient (default: all)")
+	return c
+}
+
+func closeExports(ctx context.Context, a *base.App, q api.CloseExportRequest) error {
+	_, err := api.CloseExport.Call(ctx, a.Client(), q)
+	if q.Recipient != "" {
+		return a.Say(err, fmt.Sprintf("The export to %q is closed.", q.Recipient))
+	}
+	return a.Say(err, "All exports from slot "+q.Slot+" are closed.")
 }
 
 // exportStates has the words for the results of exports.

@@ -21,9 +21,8 @@ slot match, they are listed and nothing is changed.`,
 	}
 	c.AddCommand(
 		keysList(a), keysShow(a), keysCreate(a), keysImport(a), keysRename(a), keysPurpose(a), keysAccept(a), keysRemove(a),
-		keysPrepareImport(a), keysEndImport(a),
-		keysDestroy(a), keysDestroyed(a), keysWithdrawDestruction(a), keysForgetDestroyed(a), keysVanished(a), keysConfirmLoss(a),
-		keysOpenExport(a), keysExport(a), keysCloseExport(a), keysExports(a),
+		keysDestroy(a), keysForgetDestroyed(a), keysConfirmLoss(a),
+		keysPrepareImport(a), keysOpenExport(a), keysExport(a), keysExports(a),
 	)
 	return c
 }

@@ -17,8 +17,8 @@ func SyncCommand(a *base.App) *cobra.Command {
 		Long: `A package carries keys from the HSM of one node to the HSMs of others. It contains only what the
 receivers lack. Only they can open it, and the sender's HSM signs it.`,
 	}
-	c.AddCommand(syncBuild(a), syncInspect(a), syncVerify(a), syncExport(a), syncImport(a), syncList(a), syncReceipt(a),
-		syncWaiting(a), syncRelease(a), syncRestore(a), syncKeep(a), syncFollow(a))
+	c.AddCommand(syncBuild(a), syncInspect(a), syncVerify(a), syncExport(a), syncImport(a), syncList(a),
+		syncWaiting(a), syncRelease(a), syncFollow(a))
 	return c
 }
 

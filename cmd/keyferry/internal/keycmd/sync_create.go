@@ -22,9 +22,8 @@ func syncBuild(a *base.App) *cobra.Command {
 	var q api.CreatePackageRequest
 	var file string
 	c := &cobra.Command{
-		Use:     "create SLOT [KEY...] --file FILE",
-		Aliases: []string{"build"},
-		Short:   "Create a package with keys that other nodes lack",
+		Use:   "create SLOT [KEY...] --file FILE",
+		Short: "Create a package with keys that other nodes lack",
 		Long: `Create a package with the keys of a slot that other nodes lack: all that can be copied, or those
 that you name. If a selected key cannot be copied, you get the reason and no package.
 
@@ -57,7 +56,7 @@ such as a renewed CA certificate. This also works for keys that are not extracta
 	c.Flags().StringSliceVar(&q.To, "to", nil, "`nodes` that receive the package (default: all that lack a key)")
 	c.Flags().StringArrayVar(&q.Keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that the receivers lack)")
 	c.Flags().BoolVar(&q.Certificates, "certificates", false, "only names and certificates, for nodes that have the keys")
-	a.FileFlag(c, &file)
+	base.FileFlag(c, &file)
 	c.MarkFlagRequired("slot")
 	return c
 }

@@ -72,26 +72,6 @@ keys than may be copied at once. They are copied as soon as a node that has them
 	})
 }
 
-func syncRestore(a *base.App) *cobra.Command {
-	return deciding(a, api.RestoreRemovedKeys, "can now be copied back to", &cobra.Command{
-		Use:   "restore SLOT (KEY... | --all)",
-		Short: "Restore keys on nodes where they were removed",
-		Long: `Restore keys on nodes where another program or a person has removed them. Without this they are
-not copied back. In automatic slots they are copied at once; otherwise the next package can
-include them.`,
-	})
-}
-
-func syncKeep(a *base.App) *cobra.Command {
-	return deciding(a, api.KeepKeys, "kept, to be copied back to", &cobra.Command{
-		Use:   "keep SLOT (KEY... | --all)",
-		Short: "Keep keys that a program has deleted on one node",
-		Long: `Keep keys that a program has deleted on one node, and that the others would delete, too, because
-of the synchronization settings of their slot. They are copied back to the node where they were deleted, unless
-that needs approval. "keyferry sync waiting" lists them.`,
-	})
-}
-
 func syncFollow(a *base.App) *cobra.Command {
 	c := deciding(a, api.FollowDeletions, "deleted on all nodes, after", &cobra.Command{
 		Use:   "follow SLOT (KEY... | --all)",

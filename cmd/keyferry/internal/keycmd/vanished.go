@@ -7,20 +7,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/spf13/cobra"
 )
-
-func keysVanished(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "vanished",
-		Short: "List the keys whose last copy is gone without a decision",
-		Long: `List the keys whose last copy is gone although nobody has decided that: another program has deleted
-it, or it was only on a node or token that the cluster no longer has. An alert stays until each is
-back ("keyferry keys restore") or its loss is confirmed ("keyferry keys confirm-loss").`,
-		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListVanishedKeys, nil, vanishedTable),
-	}
-}
 
 func vanishedTable(list []fsm.Vanished, row func(...any)) {
 	row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY", base.IfEmpty("No vanished keys were found."))

@@ -8,13 +8,6 @@ import (
 // ClusterCommand returns "keyferry cluster". Package main adds the verbs of other features, such as "restore".
 func ClusterCommand(a *base.App) *cobra.Command {
 	c := &cobra.Command{Use: "cluster", Short: "Show and set the settings of the cluster; compare its nodes, recover from a lost majority"}
-	c.AddCommand(clusterSettings(a), clusterSet(a), clusterCompare(a), clusterRejoin(a), clusterRecover(a), clusterLeave(a), clusterStay(a))
-
-	// Earlier releases had the verbs of "keyferry nodes" here. Scripts can still use them under those names, but the help omits them.
-	for _, verb := range nodeVerbs(a) {
-		verb.Aliases = nil
-		verb.Hidden = true
-		c.AddCommand(verb)
-	}
+	c.AddCommand(clusterSettings(a), clusterCompare(a), clusterRejoin(a), clusterRecover(a), clusterLeave(a), clusterStay(a))
 	return c
 }

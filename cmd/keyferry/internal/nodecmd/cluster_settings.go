@@ -12,32 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// clusterSettings does what "cluster set" does, and shows the settings if it has nothing to set.
-func clusterSettings(a *base.App) *cobra.Command {
-	c := clusterSet(a)
-	c.Use = "settings [SETTING VALUE]..."
-	c.Short = "Show or change the settings of the cluster"
-	c.Long = "Without arguments, show the settings of the cluster, and who is changing them.\n\n" + c.Long
-
-	shows := func(args []string) bool { return len(args) == 0 && !c.Flags().Changed("offline") }
-	check := c.Args
-	c.Args = func(c *cobra.Command, args []string) error {
-		if shows(args) {
-			return nil
-		}
-		return check(c, args)
-	}
-
-	set := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if shows(args) {
-			return base.Call(a, api.GetSettings, nil, settingsTable)(c, args)
-		}
-		return set(c, args)
-	}
-	return c
-}
-
 func settingsTable(v settings.View, row func(...any)) {
 	row("SETTING", "VALUE", "SOURCE")
 	for _, s := range v.Settings {
@@ -51,12 +25,14 @@ func settingsTable(v settings.View, row func(...any)) {
 	}
 }
 
-func clusterSet(a *base.App) *cobra.Command {
+func clusterSettings(a *base.App) *cobra.Command {
 	var over, offline bool
 	c := &cobra.Command{
-		Use:   "set [SETTING VALUE]...",
-		Short: "Change settings of the cluster",
-		Long: `Change settings that apply to all nodes. Settings that you do not name stay as they are. An
+		Use:   "settings [SETTING VALUE]...",
+		Short: "Show or change the settings of the cluster",
+		Long: `Without arguments, show the settings of the cluster, and who is changing them.
+
+Change settings that apply to all nodes. Settings that you do not name stay as they are. An
 empty VALUE ("") restores the default.
 
   clock_limit      how far a node's clock may differ before that node cannot join, or get an
@@ -74,13 +50,17 @@ empty VALUE ("") restores the default.
 Only one person can change settings at a time. If somebody else is doing so, the command fails
 and names them. With --take-over you take their place: what they have not saved can no longer be
 saved. They are informed, and the audit log records it.`,
-		Args: func(c *cobra.Command, args []string) error {
-			if (len(args) == 0 && !c.Flags().Changed("offline")) || len(args)%2 != 0 {
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args)%2 != 0 {
 				return fmt.Errorf("give one or more pairs of SETTING and VALUE; the settings are %s", strings.Join(settings.Keys(), ", "))
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 && !c.Flags().Changed("offline") {
+				return base.Call(a, api.GetSettings, nil, settingsTable)(c, args)
+			}
+
 			values := map[string]string{}
 			if c.Flags().Changed("offline") {
 				values["offline"] = strconv.FormatBool(offline)

@@ -1,5 +1,5 @@
 // Package nodecmd has the commands for nodes, their cluster and their identities: "nodes", "cluster", "init", "join", "identity",
 // "protect", "unseal" and "jobs". Files are named after the verbs of "nodes", and after the other commands.
 //
-// "cluster show" is the "status" of alertcmd, and "cluster restore" is in backupcmd.
+// "cluster restore" is in backupcmd.
 package nodecmd

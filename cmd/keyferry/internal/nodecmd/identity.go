@@ -39,7 +39,7 @@ a module that a daemon is using.`
 // IdentityCommand returns "keyferry identity".
 func IdentityCommand(a *base.App) *cobra.Command {
 	f := &identFlags{}
-	c := &cobra.Command{Use: "identity", Aliases: []string{"ident"}, Short: "Manage owner and identity keys and their certificates, also offline",
+	c := &cobra.Command{Use: "identity", Short: "Manage owner and identity keys and their certificates, also offline",
 		Long: identLong}
 	p := c.PersistentFlags()
 	p.StringVar(&f.module, "module", base.EnvOr("KEYFERRY_MODULE", ""), "`path` of a PKCS#11 library, to work without a daemon (or KEYFERRY_MODULE)")

@@ -14,9 +14,8 @@ import (
 
 func identStorePOC(a *base.App, f *identFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:     "store-owner FILE DEVICES",
-		Aliases: []string{"store-poc"},
-		Short:   "Store an owner certificate on devices",
+		Use:   "store-owner FILE DEVICES",
+		Short: "Store an owner certificate on devices",
 		Long: `Store an owner certificate on devices and in the certificate store. The devices then accept identity
 certificates of this owner only. Compare the certificate's SHA-256 with the one on the owner's
 machine: all trust depends on it.`,
@@ -74,9 +73,8 @@ func (t *identTool) believe(ctx context.Context, poc *x509.Certificate, devices 
 
 func identStorePIC(a *base.App, f *identFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:     "store-identity FILE DEVICE",
-		Aliases: []string{"store-pic"},
-		Short:   "Store the identity certificate of a device",
+		Use:   "store-identity FILE DEVICE",
+		Short: "Store the identity certificate of a device",
 		Long: `Store the certificate for a waiting identity key on its device and in the certificate store. It
 must be valid now, and signed for this device and key by the owner whose certificate the device
 has.`,

@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
-	"github.com/spf13/cobra"
 )
 
 // showsSharedTokens reports whether a node has tokens whose codes custodians share, and the user learns of their loss from a review or has
@@ -28,49 +27,44 @@ func indirectLoss(l api.NodeLosses) string {
 	return fmt.Sprintf("%s has the last backup or the master escrow key for %s that no working token holds.", l.Node, base.Count(l.Indirect, "key"))
 }
 
-func nodeLosses(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "losses NODE",
-		Short: "Show what is lost with a node",
-		Long: `Show what is lost if a node is removed or its HSM is destroyed: keys that no other node has,
-tokens whose authentication codes custodians share, and applications that run only there. This is based on the
-node's last report. A copy does not count if its token has failed, or too few custodians can activate it.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			l, err := api.GetNodeLosses.Call(c.Context(), a.Client(), api.NodeRef{Node: args[0]})
-			if err != nil {
-				return err
-			}
-			if !l.Member {
-				return fmt.Errorf("there is no node %q in this cluster", l.Node)
-			}
-			return a.Print(l, func(row func(...any)) {
-				row("SLOT", "KEYS", "ONLY HERE", "OTHER NODES", "CODE", base.IfEmpty("No slots were found on this node."))
-				for _, s := range l.Slots {
-					code := "not shared"
-					if s.Shared {
-						code = "shared by custodians, lost with the node"
-					}
-					row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
-				}
-				for _, s := range l.Slots {
-					if s.Incomplete {
-						row("Its HSM does not list all objects of slot " + s.Slot + ", so the token may have further keys.")
-					}
-				}
-				for _, s := range catalog.Sentences(l.BackedUp) {
-					row(s + ".")
-				}
-				if l.Indirect > 0 {
-					row(indirectLoss(l))
-				}
-				if l.Owner {
-					row("No other node that is online has the owner key. Without it no node can join.")
-				}
-				if len(l.Apps) > 0 {
-					row("Applications that run only on this node: " + strings.Join(l.Apps, ", "))
-				}
-			})
-		},
+// showLosses is "nodes show --losses".
+func showLosses(ctx context.Context, a *base.App, node string) error {
+	l, err := api.GetNodeLosses.Call(ctx, a.Client(), api.NodeRef{Node: node})
+	if err != nil {
+		return err
+	}
+	if !l.Member {
+		return fmt.Errorf("there is no node %q in this cluster", l.Node)
+	}
+	return a.Print(l, func(row func(...any)) { lossRows(l, row) })
+}
+
+func lossRows(l api.NodeLosses, row func(...any)) {
+	row("SLOT", "KEYS", "ONLY HERE", "OTHER NODES", "CODE", base.IfEmpty("No slots were found on this node."))
+	for _, s := range l.Slots {
+		code := "not shared"
+		if s.Shared {
+			code = "shared by custodians, lost with the node"
+		}
+		row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
+	}
+
+	for _, s := range l.Slots {
+		if s.Incomplete {
+			row("Its HSM does not list all objects of slot " + s.Slot + ", so the token may have further keys.")
+		}
+	}
+	for _, s := range catalog.Sentences(l.BackedUp) {
+		row(s + ".")
+	}
+
+	if l.Indirect > 0 {
+		row(indirectLoss(l))
+	}
+	if l.Owner {
+		row("No other node that is online has the owner key. Without it no node can join.")
+	}
+	if len(l.Apps) > 0 {
+		row("Applications that run only on this node: " + strings.Join(l.Apps, ", "))
 	}
 }

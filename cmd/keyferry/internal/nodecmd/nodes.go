@@ -23,7 +23,7 @@ func NodesCommand(a *base.App) *cobra.Command {
 		},
 	}
 
-	c.AddCommand(append(nodeVerbs(a), nodeShow(a))...)
+	c.AddCommand(nodeShow(a), nodeInvite(a), nodeRemove(a), nodeReplace(a), nodeVote(a), nodeLocate(a), nodeStolen(a))
 	return c
 }
 
@@ -32,8 +32,4 @@ func voteWord(s api.Status, n api.NodeStatus) string {
 		return "leader"
 	}
 	return base.YesNo(n.Voter)
-}
-
-func nodeVerbs(a *base.App) []*cobra.Command {
-	return []*cobra.Command{nodeInvite(a), nodeRemove(a), nodeReplace(a), nodeLosses(a), nodeVote(a), nodeLocate(a), nodeStolen(a)}
 }

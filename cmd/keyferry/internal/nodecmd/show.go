@@ -22,33 +22,56 @@ type nodeOutput struct {
 }
 
 func nodeShow(a *base.App) *cobra.Command {
-	return &cobra.Command{
+	var losses bool
+	c := &cobra.Command{
 		Use:   "show [NODE]",
-		Short: "Show a node with its slots and alerts; by default this one",
-		Args:  cobra.MaximumNArgs(1),
+		Short: "Show a node with its slots and alerts, or what is lost with it",
+		Long: `Show a node with its slots and alerts; by default this one.
+
+  keyferry nodes show NODE --losses
+
+Show what is lost if a node is removed or its HSM is destroyed: keys that no other node has,
+tokens whose authentication codes custodians share, and applications that run only there. This is based on the
+node's last report. A copy does not count if its token has failed, or too few custodians can activate it.`,
+		Args: func(c *cobra.Command, args []string) error {
+			if losses && len(args) == 0 {
+				return base.UsageError("--losses needs the name of a node")
+			}
+			return cobra.MaximumNArgs(1)(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := a.MemberStatus(c.Context())
-			if err != nil {
-				return err
+			if losses {
+				return showLosses(c.Context(), a, args[0])
 			}
-
-			name := append(args, s.Node)[0]
-			i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
-			if i < 0 {
-				return base.NotListed(c, "node", name)
-			}
-
-			list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
-			alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
-			n := nodeOutput{s.Nodes[i], map[string]fsm.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
-			for _, slot := range list.Slots {
-				if token, has := slot.Seats[name]; has {
-					n.Tokens[slot.Label] = token
-				}
-			}
-			return a.Show(n, cmp.Or(errSlots, errAlerts), func(row func(...any)) { nodeRows(s, n, list.Slots, row) })
+			return showNode(a, c, args)
 		},
 	}
+
+	c.Flags().BoolVar(&losses, "losses", false, "show what is lost with a node")
+	return c
+}
+
+func showNode(a *base.App, c *cobra.Command, args []string) error {
+	s, err := a.MemberStatus(c.Context())
+	if err != nil {
+		return err
+	}
+
+	name := append(args, s.Node)[0]
+	i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
+	if i < 0 {
+		return base.NotListed(c, "node", name)
+	}
+
+	list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
+	alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
+	n := nodeOutput{s.Nodes[i], map[string]fsm.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
+	for _, slot := range list.Slots {
+		if token, has := slot.Seats[name]; has {
+			n.Tokens[slot.Label] = token
+		}
+	}
+	return a.Show(n, cmp.Or(errSlots, errAlerts), func(row func(...any)) { nodeRows(s, n, list.Slots, row) })
 }
 
 func nodeRows(s api.Status, n nodeOutput, all []fsm.Slot, row func(...any)) {

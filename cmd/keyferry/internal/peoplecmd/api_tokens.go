@@ -36,7 +36,7 @@ roles of that account. For the tokens of an HSM, see "keyferry slots".`,
 	}
 	c.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the API tokens that you may revoke", Args: cobra.NoArgs, RunE: list},
-		tokenShow(a), tokenCreate(a), tokenRevoke(a), tokenWhoami(a))
+		tokenShow(a), tokenCreate(a), tokenRevoke(a))
 	return c
 }
 
@@ -189,7 +189,7 @@ func tokenShow(a *base.App) *cobra.Command {
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return tokenWhoami(a).RunE(c, args)
+				return showCaller(c.Context(), a)
 			}
 
 			id, err := tokenID(c.Context(), a, args[0])
@@ -252,24 +252,18 @@ func tokenID(ctx context.Context, a *base.App, name string) (string, error) {
 	return id, nil
 }
 
-func tokenWhoami(a *base.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "whoami",
-		Short: "Show the account, roles and expiry of the API token in use",
-		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			caller, err := api.GetCaller.Call(c.Context(), a.Client(), api.None{})
-			return a.Show(caller, err, func(row func(...any)) {
-				if t := caller.Token; t != nil {
-					row("Account", caller.Name)
-					row("API token", t.ID)
-					row("Roles", rolesText(t.Current))
-					row("Valid until", tokenExpiry(*t))
-				} else {
-					row("User", caller.Name+", on the node's command line")
-				}
-				row("Node", caller.Node)
-			})
-		},
-	}
+// showCaller shows the API token in use, or else the user of the node's command line.
+func showCaller(ctx context.Context, a *base.App) error {
+	caller, err := api.GetCaller.Call(ctx, a.Client(), api.None{})
+	return a.Show(caller, err, func(row func(...any)) {
+		if t := caller.Token; t != nil {
+			row("Account", caller.Name)
+			row("API token", t.ID)
+			row("Roles", rolesText(t.Current))
+			row("Valid until", tokenExpiry(*t))
+		} else {
+			row("User", caller.Name+", on the node's command line")
+		}
+		row("Node", caller.Node)
+	})
 }

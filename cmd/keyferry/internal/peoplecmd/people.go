@@ -184,9 +184,8 @@ func personSet(a *base.App, name, short string, disabled bool) *cobra.Command {
 
 func personPassword(a *base.App) *cobra.Command {
 	return &cobra.Command{
-		Use:     "reset-password ACCOUNT",
-		Aliases: []string{"password"},
-		Short:   "Set a temporary password, and print it",
+		Use:   "reset-password ACCOUNT",
+		Short: "Set a temporary password, and print it",
 		Long: `Set a temporary password, and print it. The current password, all sessions and all API tokens of the
 account end, and the person has to set up their authenticator app again. The temporary password can
 only be used to choose a new password.`,

@@ -11,8 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// CodesCommand returns "keyferry slots codes".
-func CodesCommand(a *base.App) *cobra.Command {
+func slotCodes(a *base.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "codes",
 		Short: "Show who has each authentication code, how old it is, and when the slot was last activated",

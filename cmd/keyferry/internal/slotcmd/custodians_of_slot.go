@@ -43,9 +43,8 @@ func slotCustody(a *base.App) *cobra.Command {
 	var q api.SetCustodyRequest
 	var withdraw, cards bool
 	c := &cobra.Command{
-		Use:     "custodians SLOT",
-		Aliases: []string{"custody"},
-		Short:   "Show or set the custodians of a slot",
+		Use:   "custodians SLOT",
+		Short: "Show or set the custodians of a slot",
 		Long: `Show the custodians of a slot or, with --holders, set them: any --threshold of them together can
 activate the slot, and fewer cannot. The slot gets a new authentication code, which is split among them.
 Each token takes the new code as soon as enough custodians have taken part, with "keyferry

@@ -51,7 +51,6 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies that y
 		ceremonyCommand(a, domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
 		ceremonyCommand(a, domains.Replace, "Give a slot a new key domain, as after the theft of an HSM"),
 		spareCommand(a),
-		ceremonyCommand(a, domains.RemoveSpare, "Remove the spare code of a key domain"),
 	)
 
 	return c
@@ -60,7 +59,7 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies that y
 // ceremonyCommand returns the command for one ceremony. step is both its verb and its name in the API.
 func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 	var cards CardFlags
-	var reader, spare bool
+	var reader, spare, remove bool
 	q := api.CeremonyRequest{Request: domains.Request{Step: step}}
 	c := &cobra.Command{
 		Use: step + " SLOT", Short: short, Args: cobra.ExactArgs(1),
@@ -68,6 +67,10 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 			ctx := c.Context()
 			client := a.Client()
 			q.SlotRef = base.SlotRef(args)
+			if remove {
+				q.Step = domains.RemoveSpare
+			}
+
 			q.Confirm = q.Confirm && !a.Review.DryRun // so that the dry run names --yes
 			if err := askForCeremony(ctx, a, &q, spare); err != nil {
 				return err
@@ -85,8 +88,11 @@ func ceremonyCommand(a *base.App, step, short string) *cobra.Command {
 		},
 	}
 
-	if step == domains.Create || step == domains.Replace || step == domains.RemoveSpare {
+	if step == domains.Create || step == domains.Replace || step == domains.AddSpare {
 		c.Flags().BoolVar(&q.Confirm, "yes", false, "do not ask for confirmation")
+	}
+	if step == domains.AddSpare {
+		c.Flags().BoolVar(&remove, "remove", false, "remove the spare code of a key domain")
 	}
 	if step == domains.Relock {
 		c.Flags().BoolVar(&spare, "spare", false, "ask for the spare code instead of the previous recovery code and smart cards")

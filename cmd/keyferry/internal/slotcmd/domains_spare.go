@@ -12,7 +12,7 @@ import (
 )
 
 func spareCommand(a *base.App) *cobra.Command {
-	c := ceremonyCommand(a, domains.AddSpare, "Create or replace the spare code of a key domain")
+	c := ceremonyCommand(a, domains.AddSpare, "Create, replace or remove the spare code of a key domain")
 	c.Long = `Create a second way into a key domain. After the recovery code or a smart card is lost, the spare code
 relocks the domain: "keyferry domains relock SLOT --spare".
 
@@ -21,7 +21,11 @@ that protect the backups are needed, too. The new code replaces any earlier spar
 still works with old copies of the cluster's data.
 
 With a copy of the cluster's data, the spare code opens the domain without smart cards, so keep it in
-another safe than the recovery code. It opens no backup.`
+another safe than the recovery code. It opens no backup.
+
+  keyferry domains spare SLOT --remove
+
+Remove the spare code of a key domain.`
 	return c
 }
 

@@ -48,7 +48,8 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 
 	c.RunE = func(c *cobra.Command, args []string) error {
 		onlyHere := given("serial") && !given("for") // a serial number names a token of this node, but a preset is for all nodes
-		if len(args) == 0 || given("node") || onlyHere {
+		everywhere := given("days")                  // the schedule of "rotate-code" is for all nodes
+		if len(args) == 0 || given("node") || onlyHere || everywhere {
 			return run(c, args)
 		}
 

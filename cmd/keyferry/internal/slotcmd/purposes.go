@@ -14,9 +14,8 @@ func slotUses(a *base.App) *cobra.Command {
 	var name, uses, accounts string
 	var replaces uint64
 	c := &cobra.Command{
-		Use:     "purposes SLOT",
-		Aliases: []string{"uses"},
-		Short:   "Show or change the allowed purposes of a slot, and the accounts that may work with it",
+		Use:   "purposes SLOT",
+		Short: "Show or change the allowed purposes of a slot, and the accounts that may work with it",
 		Long: `Show the allowed purposes of a slot, or change them with flags. Settings without a flag stay as they are.
 
   new-ca, new-ocsp, new-other  keys for CAs, OCSP responders and other purposes can be created

@@ -24,7 +24,7 @@ func SlotsCommand(a *base.App) *cobra.Command {
 	}
 	c.AddCommand(slotList(a),
 		slotShow(a), slotCreate(a), slotForget(a), slotAdmit(a), slotLevel(a), slotUses(a), slotIsolation(a), slotWrappingKey(a), slotSync(a),
-		slotActivate(a), slotContribute(a), slotCustody(a), CodesCommand(a), slotRotate(a), slotTry(a), slotRestoreCode(a), slotRotation(a), slotRemove(a))
+		slotActivate(a), slotContribute(a), slotCustody(a), slotCodes(a), slotRotate(a), slotTry(a), slotRestoreCode(a), slotRemove(a))
 	for _, verb := range []*cobra.Command{slotDeactivate(a), slotChangeCode(a), slotMode(a), slotPrepare(a), slotTest(a)} {
 		c.AddCommand(onTokens(a, verb))
 	}

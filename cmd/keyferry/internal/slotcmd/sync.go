@@ -75,11 +75,10 @@ func slotSync(a *base.App) *cobra.Command {
 	var keep []string
 	var replaces uint64
 	c := &cobra.Command{
-		Use:     "sync SLOT",
-		Aliases: []string{"policy"},
-		Short:   "Show or change how the keys of a slot are synchronized",
-		Long:    policyHelp,
-		Args:    cobra.ExactArgs(1),
+		Use:   "sync SLOT",
+		Short: "Show or change how the keys of a slot are synchronized",
+		Long:  policyHelp,
+		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			mode, err := base.ReadSync(mode)
 			if err != nil {

@@ -9,26 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage/explain"
-	"github.com/spf13/cobra"
 )
-
-func escrowRecover(a *base.App) *cobra.Command {
-	var r escrow.Recovery
-	c := &cobra.Command{
-		Use:   "recover KEY",
-		Short: "Recover a key from escrow",
-		Long: `Recover a key from escrow to a slot of this node. Others must approve it first: the policy "escrow.recover"
-says how many. Run the command once to ask for the approval, and again when it is there.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			r.Key = args[0]
-			return recoverFromEscrow(c.Context(), a, r, r.Key)
-		},
-	}
-
-	c.Flags().StringVar(&r.Slot, "slot", "", "`slot` of this node (default: where the key was)")
-	return c
-}
 
 // recoverFromEscrow recovers a key, or requests the approval for that. name is what the user calls the key.
 func recoverFromEscrow(ctx context.Context, a *base.App, r escrow.Recovery, name string) error {
