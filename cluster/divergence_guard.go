@@ -126,6 +126,9 @@ func (t *gatekeeper) refuses(rpc raft.RPC) bool {
 	if c.diverged.has(from) {
 		err = ErrDiverged
 	}
+	if c.tooOld.has(from) {
+		err = ErrTooOld
+	}
 	if err != nil {
 		respondWithError(rpc, err)
 	}

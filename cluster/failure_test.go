@@ -402,12 +402,8 @@ func TestSameLeaderAgain(t *testing.T) {
 
 		p := follower.part.Load()
 		lost := Answer{Error: fsm.Errorf(fsm.Uncertain, "no answer")}
-		settled := follower.settle(t.Context(), p, attempt{leader.name, term, true}, follower.outcomes.expect("lost"), lost)
+		settled := follower.settle(t.Context(), p, attempt{leader.name, term}, follower.outcomes.expect("lost"), lost)
 		wantCode(t, settled.Error, fsm.NoLeader)
-
-		// An older leader would still propose the request if it arrived late.
-		settled = follower.settle(t.Context(), p, attempt{leader.name, term, false}, follower.outcomes.expect("unbound"), lost)
-		wantCode(t, settled.Error, fsm.Uncertain)
 
 		data, err := json.Marshal(putApp("late"))
 		if err != nil {

@@ -36,7 +36,6 @@ func testNode(name string) fsm.Node {
 		Identity: cert.Raw, Key: fsm.KeyHash(cert), Protector: fsm.ByTPM}
 }
 
-// testSeat and testHeld have fields that came after protocol 1, which TestUpgrade needs.
 func testSeat(serial string) fsm.Seat {
 	return fsm.Seat{Module: "softhsm2", Serial: serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "eyJ.x.y",
 		CodeFacts: fsm.CodeFacts{CodeSince: samples.Epoch, Kept: true}}

@@ -14,7 +14,7 @@ func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t
 
 // It also notices while the cluster still speaks an older protocol.
 func TestLeaderCannotSpeakUnnoticedDuringUpgrade(t *testing.T) {
-	leaderCannotSpeakUnnoticed(t, protocolSenders)
+	leaderCannotSpeakUnnoticed(t, fsm.MinProtocol)
 }
 
 func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {

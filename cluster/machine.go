@@ -37,6 +37,7 @@ func (f *machine) ApplyBatch(batch []*raft.Log) []any {
 		}
 	}
 	last := batch[len(batch)-1]
+	c.upgrade.noteApplied(last.Index)
 	// What is worth a line of the audit trail is worth a flush.
 	flush := fsm.LastAuditSeq(c.State()) != fsm.LastAuditSeq(before) && !c.cfg.noSync
 	if err := c.cfg.Write("mark", func() error { return c.mark.write(last.Index, last.Term, flush) }); err != nil {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"io"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -17,12 +16,7 @@ func (c *Cluster) read(data []byte) (*fsm.LogEntry, error) {
 }
 
 func (c *Cluster) restore(from io.Reader) (*fsm.State, error) {
-	in := bufio.NewReader(from)
-	head, _ := in.Peek(64) // ReadSnapshot reports a snapshot that is shorter
-	if err := c.knows(fsm.FormatProtocol(head)); err != nil {
-		return nil, err
-	}
-	s, err := fsm.ReadSnapshot(in)
+	s, err := fsm.ReadSnapshot(from)
 	if err == nil && c.cfg.Protocol < fsm.Protocol {
 		err = c.knows(fsm.FieldsProtocol(s))
 	}

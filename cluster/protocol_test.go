@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 // A cluster is upgraded node by node, in any order; one node goes back meanwhile, and one is away so long that it gets a
 // snapshot from a newer leader. Nodes that take part as the older program refuse what that could not read.
 func TestUpgrade(t *testing.T) {
-	const older = fsm.ProtocolIDs - 1 // which knows no data objects
+	const older = fsm.MinProtocol
 	for _, order := range [][]string{{"node1", "node2", "node3"}, {"node3", "node1", "node2"}} {
 		t.Run(strings.Join(order, " "), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
@@ -25,8 +26,6 @@ func TestUpgrade(t *testing.T) {
 						keys++
 						h, self := testHeld(fmt.Sprintf("key-%d", keys)), fsm.Actor{Kind: fsm.ByNode, Name: name}
 						seat := testSeat(name)
-						w.nodes[name].State().Spare(&h)
-						w.nodes[name].State().Spare(&seat.CodeFacts)
 						w.apply(name, &fsm.PutSeat{Slot: "payments", Seat: seat}, self)
 						w.apply(name, &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{h}}, self)
 					}
@@ -36,7 +35,7 @@ func TestUpgrade(t *testing.T) {
 					if len(s.Keys["payments"]) != 3 {
 						t.Errorf("keys are known of %d nodes", len(s.Keys["payments"]))
 					}
-					if e := lastRefused(s); e.Detail != `there is no application "none"` || (e.Reason != "") != (s.Protocol() >= fsm.ProtocolReasons) {
+					if e := lastRefused(s); e.Detail != `there is no application "none"` || e.Reason == "" {
 						t.Errorf("protocol %d records the refusal as %+v", s.Protocol(), e)
 					}
 					checkChain(t, s)
@@ -70,17 +69,19 @@ func TestUpgrade(t *testing.T) {
 				if snapshots, err := m.snaps.List(); err != nil || len(snapshots) == 0 {
 					t.Errorf("%s caught up without a snapshot: %v, %v", m.name, snapshots, err)
 				}
-				data := &fsm.SetSync{Slot: "payments", Sync: fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}}
+				later := &fsm.ChangeSigningClient{Name: "none", Slot: "payments", Uses: []string{fsm.UseOther},
+					Until: samples.Epoch.AddDate(1, 0, 0), PerMinute: 1, Owner: "app"} // Owner is of protocol 8
 				for _, name := range order {
-					_, err := w.nodes[name].Apply(t.Context(), data, anna)
+					_, err := w.nodes[name].Apply(t.Context(), later, anna)
 					wantCode(t, err, fsm.Upgrade)
 				}
 
 				replace(order[2], fsm.Protocol)
 				works()
-				w.apply(order[2], data, anna)
+				_, err := w.nodes[order[2]].Apply(t.Context(), later, anna)
+				wantCode(t, err, fsm.NotFound)
 				w.stop(order[0])
-				_, err := Open(Config{Dir: filepath.Join(w.dir, order[0]), Protocol: older, noSync: true})
+				_, err = Open(Config{Dir: filepath.Join(w.dir, order[0]), Protocol: older, noSync: true})
 				if err == nil || !strings.Contains(err.Error(), "upgrade") {
 					t.Errorf("the older program opens what all newer ones have written: %v", err)
 				}

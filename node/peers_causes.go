@@ -32,6 +32,8 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 	switch {
 	case errors.Is(failure, cluster.ErrDiverged):
 		return diagnosis{cause: acts.Diverged, text: cluster.ErrDiverged.Error()}
+	case errors.Is(failure, cluster.ErrTooOld):
+		return diagnosis{text: cluster.ErrTooOld.Error()}
 	case errors.Is(failure, cluster.ErrApart) && p.displaced(name):
 		return diagnosis{text: "another cluster with the same ID answers at its address"}
 	case err != nil, errors.Is(failure, cluster.ErrApart):

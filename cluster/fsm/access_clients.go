@@ -26,7 +26,10 @@ func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	k := keyFacts{names: []string{fp, slot.Former.Keys[fp].Label}, kinds: []string{s.KeyKind(slot.Label, fp)}}
 	for _, inv := range s.Keys[slot.Label] {
 		k.names = append(k.names, inv.List().Get(fp).Label, inv.List().Get(fp).ID)
-		if h := inv.List().Get(fp); h.Class == SecretKey && s.Protocol() >= ProtocolSecrets {
+		if s.replays(secretKeysGiveNoAccess) {
+			continue
+		}
+		if h := inv.List().Get(fp); h.Class == SecretKey {
 			k.like = h // all nodes report the same family
 		}
 	}
@@ -76,7 +79,7 @@ func (s *State) withClientKeys(g access.Grant) access.Grant {
 // approvedKeys returns the keys of a grant that an approval is bound to. A client that may use all keys is approved for future keys too,
 // so keys that are created after the request are left out. Otherwise a request in a busy slot would always be outdated.
 func (s *State) approvedKeys(g access.Grant, requested time.Time) []string {
-	if s.Protocol() < ProtocolPurposes {
+	if s.replays(approvalsIgnoreClientKeys) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(g.Keys), func(fp string) bool {
@@ -92,7 +95,7 @@ func (s *State) approvedKeys(g access.Grant, requested time.Time) []string {
 // namedClientKeys returns the keys that a command gives to a signing client which is limited to named keys. The request for approval
 // records them.
 func (s *State) namedClientKeys(cmd Command, m Meta) []string {
-	if s.Protocol() < ProtocolPurposes {
+	if s.replays(approvalsIgnoreClientKeys) {
 		return nil
 	}
 	for _, c := range s.gains(cmd, m) {
@@ -117,7 +120,10 @@ func (s *State) keyAccessAdded(slot Slot, fp string, before, after keyFacts, lim
 // returningKeyAccess returns the signing clients that gain a key which an act brings back from a backup or from escrow. The key may
 // return under an earlier name, or under a label that another key has now.
 func (c *BeginAct) returningKeyAccess(s *State, slot Slot) (changes []access.Change) {
-	if s.Protocol() < ProtocolPurposes || (c.Act != backupRestore && c.Act != escrowRecover) {
+	if s.replays(approvalsIgnoreClientKeys) {
+		return nil
+	}
+	if c.Act != backupRestore && c.Act != escrowRecover {
 		return nil
 	}
 

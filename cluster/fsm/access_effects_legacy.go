@@ -25,7 +25,7 @@ func (s *State) legacyAccessActs(cmd Command, node string) (acts []string) {
 		}
 	}
 
-	if s.Protocol() < protocolGuards {
+	if s.replays(noFurtherActs) {
 		return acts
 	}
 	return append(acts, s.legacyGuardActs(cmd, node)...)
@@ -71,7 +71,10 @@ func (s *State) legacyGuardActs(cmd Command, node string) []string {
 // legacyJoinActs returns the acts that a new token in a slot amounts to: the token receives keys, and another person has its code.
 func (s *State) legacyJoinActs(slot Slot, seat Seat) (acts []string) {
 	others := without(slot.Seats, seat.Node)
-	if s.Protocol() < protocolGuards || len(others) == 0 || slot.hasSharedCode(seat) {
+	if s.replays(noFurtherActs) {
+		return nil
+	}
+	if len(others) == 0 || slot.hasSharedCode(seat) {
 		return nil
 	}
 

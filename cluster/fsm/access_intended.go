@@ -24,6 +24,7 @@ const unknownToken = "new"
 // intendedAccess returns the access that the result of an act would add.
 func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 	slot, there := s.Slots[c.Slot]
+	countsSpares := !s.replays(spareCodesGiveNoAccess)
 	switch {
 	case c.Act == slotCreate:
 		s = s.scratchCopy()
@@ -33,7 +34,7 @@ func (c *BeginAct) intendedAccess(s *State, m Meta) []access.Change {
 		}
 		seat.Adopted = c.Mode == Generated && (seat.Adopted || (c.Token != "" && !c.Reclaims))
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
-	case c.Act == spareCreate && s.Protocol() >= protocolSpare: // approved before anybody sees the code, so the grant has no name
+	case c.Act == spareCreate && countsSpares: // approved before anybody sees the code, so the grant has no name
 		return []access.Change{{Grant: access.Grant{Way: access.SpareCode, Slot: c.Slot}}}
 	case !there:
 		return nil
@@ -61,7 +62,7 @@ func (c *BeginAct) plannedSeat(s *State, m Meta) (Slot, Seat, error) {
 // mayPlace refuses to create a token that its slot could not accept now. Such an act would seem to add no access and need no approval,
 // but the obstacle could be gone a moment later.
 func (s *State) mayPlace(c *BeginAct, m Meta) error {
-	if s.Protocol() < protocolAccess {
+	if s.replays(accessByList) {
 		return nil
 	}
 	_, _, err := c.plannedSeat(s.scratchCopy(), m)

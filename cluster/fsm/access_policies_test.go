@@ -426,7 +426,7 @@ func begunActs(t *testing.T) []string {
 		}
 	}
 
-	constants := map[string]string{"ActSignCRL": ActSignCRL, "ActImportCRL": ActImportCRL}
+	constants := map[string]string{"ActSignCRL": ActSignCRL, "ActImportCRL": ActImportCRL, "ActLeave": ActLeave, "ActRejoin": ActRejoin}
 	for _, m := range regexp.MustCompile(`(?m)^\s*(?:const )?(\w+)\s*=\s*("[a-z.-]+")`).FindAllStringSubmatch(source.String(), -1) {
 		constants[m[1]] = m[2]
 	}

@@ -19,14 +19,14 @@ type Account struct {
 	By         string      `json:"by"`
 	Version    uint64      `json:"version"` // of who it is and what it may do: see replacing
 
-	Given Given `json:"given,omitzero" since:"3"` // the last password that somebody else has chosen
+	Given Given `json:"given,omitzero"` // the last password that somebody else has chosen
 	Factors
 	SessionEpoch uint64 `json:"session_epoch,omitempty"` // how often all sessions were ended: one from before is over
 	Locks        []Lock `json:"locks,omitempty"`         // by node
 
-	APITokens []APIToken `json:"api_tokens,omitempty" since:"4"` // oldest first
+	APITokens []APIToken `json:"api_tokens,omitempty"` // oldest first
 
-	Needed bool `json:"needed,omitempty" since:"6"` // it was disabled although the policy of a slot needs it, so that policy still guards itself
+	Needed bool `json:"needed,omitempty"` // it was disabled although the policy of a slot needs it, so that policy still guards itself
 }
 
 // RoleGrant is a role that an account has, for every slot or for some.
@@ -261,7 +261,9 @@ func takeover(other string, account func(Actor) string) effects {
 		switch name := account(m.Actor); {
 		case len(s.Accounts[name].Roles) > 0:
 			return []string{accountPut, other}
-		case name != "" && s.Protocol() >= protocolAccess: // its roles can be taken before, and given back
+		case s.replays(takeoverNeedsRoles):
+			return nil
+		case name != "": // its roles can be taken before, and given back
 			return []string{other}
 		}
 		return nil
@@ -312,7 +314,10 @@ func (c *RemoveAccount) closesForGood(s *State) []string {
 	after := *s
 	after.Custodians = without(s.Custodians, c.Name)
 	return slices.DeleteFunc(sorted(s.Slots), func(slot string) bool {
-		return s.Protocol() < protocolLosses || !slices.ContainsFunc(lostCodes(s, &after, slot), func(l loss) bool { return l.left == unreachable })
+		if s.replays(lossesUnchecked) {
+			return true
+		}
+		return !slices.ContainsFunc(lostCodes(s, &after, slot), func(l loss) bool { return l.left == unreachable })
 	})
 }
 

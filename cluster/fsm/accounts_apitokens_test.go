@@ -444,17 +444,6 @@ func TestAPITokenNeedsApproval(t *testing.T) {
 	}
 }
 
-// Older members get neither the commands nor an actor that they cannot read.
-func TestAPITokensAmongOlderMembers(t *testing.T) {
-	s := speaking(withAPIToken(t), 3)
-	wantCode(t, CheckProtocol(s, testAPIToken("carl", "new"), carl), Upgrade)
-	wantCode(t, CheckProtocol(s, openSlot("payments"), carlsToken), Upgrade)
-	wantCode(t, CheckProtocol(s, &RecordAct{Actor: carlsToken, Begin: openSlot("payments")}, daemon1), Upgrade)
-	if err := CheckProtocol(s, openSlot("payments"), carl); err != nil {
-		t.Error(err)
-	}
-}
-
 // A node notices a token that a copy of the State adds, widens or prolongs without an audit entry.
 func TestAPITokenInCopy(t *testing.T) {
 	s := withAPIToken(t)

@@ -20,7 +20,7 @@ func (g Given) inUse() bool { return g.By != "" && g.Replaced.IsZero() }
 
 // givenPassword returns the record of a password that the actor sets for another account.
 func (s *State) givenPassword(m Meta) Given {
-	if s.Protocol() < protocolGuards {
+	if s.replays(credentialsLackAuthor) {
 		return Given{}
 	}
 	return Given{By: m.Actor.String(), Time: m.Time}

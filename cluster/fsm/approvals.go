@@ -29,17 +29,17 @@ type Approval struct {
 	Ended   time.Time       `json:"ended,omitzero"`
 	Result  string          `json:"result,omitempty"` // how it ended, for people; where there is a Reason, in this program's words
 
-	Reason string `json:"reason,omitempty" since:"3"` // code of why what was approved could not be done; see Sentence
-	Values string `json:"values,omitempty" since:"3"`
+	Reason string `json:"reason,omitempty"` // code of why what was approved could not be done; see Sentence
+	Values string `json:"values,omitempty"`
 
-	From  List[string] `json:"from,omitzero" since:"4"`   // labels of the slots that its keys come from, where they are new to Slot
-	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see approvals_shown.go
+	From  List[string] `json:"from,omitzero"`   // labels of the slots that its keys come from, where they are new to Slot
+	Gains string       `json:"gains,omitempty"` // digest of who gains access by it: see approvals_shown.go
 
-	ClientKeys List[string] `json:"client_keys,omitzero" since:"5"` // fingerprints that the key names of its signing client stood for
+	ClientKeys List[string] `json:"client_keys,omitzero"` // fingerprints that the key names of its signing client stood for
 
-	Loss string `json:"loss,omitempty" since:"6"` // ID of the loss that its requester has accepted
+	Loss string `json:"loss,omitempty"` // ID of the loss that its requester has accepted
 
-	Running string `json:"running,omitempty" since:"7"` // ID of the act that uses it, until that ends: see approvals_refused.go
+	Running string `json:"running,omitempty"` // ID of the act that uses it, until that ends: see approvals_refused.go
 }
 
 // Vote is one person's approval.
@@ -48,9 +48,9 @@ type Vote struct {
 	Since   time.Time `json:"since"` // when the account was created
 	Node    string    `json:"node"`  // where the person was logged in
 	Time    time.Time `json:"time"`
-	Joined  time.Time `json:"joined,omitzero" since:"3"` // when the node joined
+	Joined  time.Time `json:"joined,omitzero"` // when the node joined
 
-	Signature *Signature `json:"signature,omitempty" since:"3"` // created with the person's passkey
+	Signature *Signature `json:"signature,omitempty"` // created with the person's passkey
 }
 
 // ApprovalState is how far an approval has come.
@@ -148,7 +148,10 @@ func (a Account) independentOf(r Approval) bool {
 
 // coversSigner reports whether a role that is limited to some slots includes the one whose CA key is to sign.
 func (s *State) coversSigner(r RoleGrant, a Approval) bool {
-	if a.Act != certificateIssue || s.Protocol() < ProtocolRecords {
+	if s.replays(signerSlotUnchecked) {
+		return true
+	}
+	if a.Act != certificateIssue {
 		return true
 	}
 	act, ok := a.Asks().(*BeginAct)
@@ -244,7 +247,7 @@ type RequestApproval struct {
 	Command string          `json:"kind"` // of the command
 	Data    json.RawMessage `json:"data"` // the command
 
-	Once bool `json:"once,omitempty" since:"7"` // see RequestOnce
+	Once bool `json:"once,omitempty"` // see RequestOnce
 }
 
 func (c *RequestApproval) Kind() string { return "approval.request" }
@@ -340,7 +343,8 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
 	}
-	if c.Command != kindBeginAct || s.Protocol() >= protocolGuards {
+	omitted := s.replays(requestsOmitActs)
+	if c.Command != kindBeginAct || !omitted {
 		a.Data = data
 	}
 	a.From = ListOf(labels(s.originsOf(cmd))...)

@@ -10,8 +10,6 @@ import (
 	"strings"
 )
 
-const protocolSingleRequests = 7
-
 // RequestedEarlier is the Reason with which a RequestApproval with Once is refused.
 const RequestedEarlier = "requested-earlier"
 
@@ -24,9 +22,9 @@ func RequestOnce(ctx context.Context) context.Context { return context.WithValue
 // IsOnce reports whether ctx is from RequestOnce.
 func IsOnce(ctx context.Context) bool { return ctx.Value(onceKey{}) != nil }
 
-// RequestsOnce reports whether ctx is from RequestOnce, and all members can act on that.
+// RequestsOnce reports whether ctx is from RequestOnce.
 func RequestsOnce(ctx context.Context, s *State) bool {
-	return IsOnce(ctx) && s.Protocol() >= protocolSingleRequests
+	return IsOnce(ctx)
 }
 
 // checkFirstRequest refuses if anybody's request for the same thing can still be approved.

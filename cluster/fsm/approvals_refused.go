@@ -6,12 +6,12 @@ import "time"
 // authentication code, nothing was done, and the approval waits again with its votes and its expiry. After a failure it stays used,
 // because the HSM may have done a part of the act.
 
-// protocolRefusedActs is the first protocol in which a refused act returns its approval.
-const protocolRefusedActs = 7
-
 // actUsing returns the value of Approval.Running for a command that uses an approval.
 func (s *State) actUsing(cmd Command) string {
-	if act, begins := cmd.(*BeginAct); begins && s.Protocol() >= protocolRefusedActs {
+	if s.replays(refusedActsSpendApprovals) {
+		return ""
+	}
+	if act, begins := cmd.(*BeginAct); begins {
 		return act.ID
 	}
 	return ""

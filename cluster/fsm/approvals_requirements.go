@@ -37,9 +37,6 @@ func (s *State) NeedsApproval(cmd Command, actor Actor, node string, now time.Ti
 	return actor.Kind != ByNode && len(s.policiesOn(cmd, Meta{Time: now, Node: node, Actor: actor})) > 0
 }
 
-// ComparesAccess reports whether all members remember removed tokens, and authorize by comparing who has access.
-func (s *State) ComparesAccess() bool { return s.Protocol() >= protocolAccess }
-
 // BarredChanges returns the accounts that a request would give a role for a slot, but that the slot does not admit. AccessChanges leaves
 // these accounts out, although they can be the reason why the request needs approval.
 func (s *State) BarredChanges(a Approval) []access.Change {

@@ -65,7 +65,7 @@ func (s *State) receiverAccess(cmd Command) (changes []access.Change) {
 // two things that other work can change, and that give nobody new access: the slots in which a grant applies, and the routes for copying
 // between admitted tokens.
 func (s *State) gainsDigest(cmd Command, m Meta, requested time.Time) string {
-	if s.Protocol() < protocolAccess {
+	if s.replays(accessByList) {
 		return ""
 	}
 

@@ -6,7 +6,7 @@ package fsm
 // another machine that got its name. A vote from before protocol 3 does not record when its node joined, so its time is compared
 // instead, which is wrong if the leader's clock was behind.
 func (s *State) vouches(v Vote) bool {
-	if s.Protocol() < protocolGuards {
+	if s.replays(votesOutliveNodes) {
 		return true
 	}
 	n, member := s.Nodes[v.Node]
@@ -28,7 +28,7 @@ func (s *State) Counts(a Approval, v Vote) bool {
 
 // withdrawNodeRequests ends the requests that were made on a node that is no longer a member.
 func (s *State) withdrawNodeRequests(node string, m Meta) {
-	if s.Protocol() < protocolGuards {
+	if s.replays(votesOutliveNodes) {
 		return
 	}
 	for _, id := range sorted(s.Approvals) {

@@ -50,7 +50,7 @@ func TestVotesAmongOlderMembers(t *testing.T) {
 	s := play(t, asked(t), vote("vera"))
 	older := *s
 	n := s.Nodes["node1"]
-	n.Protocol = protocolGuards - 1
+	n.Protocol = lastOf(votesOutliveNodes)
 	older.Nodes = with(s.Nodes, "node1", n)
 	next := unruled(t, &older, step{"node1", anna, &RemoveNode{Node: "node3"}})
 	if has, _ := next.Votes(next.Approvals["a"]); has != 1 {

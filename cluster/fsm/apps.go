@@ -17,7 +17,7 @@ type App struct {
 	Version  uint64         `json:"version,omitempty"` // increases with each change of its settings; see replacing
 	Runs     map[string]Run `json:"runs,omitempty"`    // the last restart, by node
 
-	Turns map[string]Turn `json:"turns,omitempty" since:"4"` // restarts that are due or under way, by node
+	Turns map[string]Turn `json:"turns,omitempty"` // restarts that are due or under way, by node
 }
 
 // On tells whether the application runs on a node.

@@ -8,14 +8,14 @@ type Entry struct {
 	Time   time.Time `json:"time"`
 	Node   string    `json:"node"` // the node on which the actor acted
 	Actor  Actor     `json:"actor"`
-	Act    string    `json:"act"`                        // the kind of action, such as "slot.activate"
-	Object string    `json:"object"`                     // what it is about, such as "slot/payments" or "node/node2"
-	Result string    `json:"result"`                     // Started, Done, Refused or Failed
-	Detail string    `json:"detail,omitempty"`           // for people; with a Reason, what that means
-	ActID  string    `json:"act_id,omitempty"`           // the same in the entries for the start and the end of an action
-	Alert  string    `json:"alert,omitempty"`            // the kind of security alert, such as AlertDenied or AlertLockout; empty if it is none
-	Reason string    `json:"reason,omitempty" since:"3"` // a code for why it was refused; see Sentence
-	Values string    `json:"values,omitempty" since:"3"` // the values that the message for Reason mentions
+	Act    string    `json:"act"`              // the kind of action, such as "slot.activate"
+	Object string    `json:"object"`           // what it is about, such as "slot/payments" or "node/node2"
+	Result string    `json:"result"`           // Started, Done, Refused or Failed
+	Detail string    `json:"detail,omitempty"` // for people; with a Reason, what that means
+	ActID  string    `json:"act_id,omitempty"` // the same in the entries for the start and the end of an action
+	Alert  string    `json:"alert,omitempty"`  // the kind of security alert, such as AlertDenied or AlertLockout; empty if it is none
+	Reason string    `json:"reason,omitempty"` // a code for why it was refused; see Sentence
+	Values string    `json:"values,omitempty"` // the values that the message for Reason mentions
 	Scope
 	Hash string `json:"hash"` // the hash of this entry and the one before; see AUDIT.md
 }
@@ -97,25 +97,25 @@ type Act struct {
 	Object  string    `json:"object"`
 	Started time.Time `json:"started"`
 
-	Passed List[string] `json:"passed,omitzero" since:"3"` // acts whose policies others have approved it under
+	Passed List[string] `json:"passed,omitzero"` // acts whose policies others have approved it under
 
-	Recovers string `json:"recovers,omitempty" since:"3"` // fingerprint of the key that it takes from escrow
+	Recovers string `json:"recovers,omitempty"` // fingerprint of the key that it takes from escrow
 
-	From     List[string] `json:"from,omitzero" since:"4"`      // IDs of the slots whose token or keys it brings
-	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // see BeginAct
-	Token    string       `json:"token,omitempty" since:"4"`    // likewise
+	From     List[string] `json:"from,omitzero"`      // IDs of the slots whose token or keys it brings
+	Reclaims bool         `json:"reclaims,omitempty"` // see BeginAct
+	Token    string       `json:"token,omitempty"`    // likewise
 
-	Master  string `json:"master,omitempty" since:"4"`  // fingerprint of the master escrow key for which it may still list a copy
-	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
+	Master  string `json:"master,omitempty"`  // fingerprint of the master escrow key for which it may still list a copy
+	Escrows string `json:"escrows,omitempty"` // fingerprint of that key; empty: the one that it creates
 
-	Claims List[string] `json:"claims,omitzero" since:"4"` // see BeginAct
+	Claims List[string] `json:"claims,omitzero"` // see BeginAct
 
-	Changes KeyChange `json:"changes,omitzero" since:"5"`
-	Domain  bool      `json:"domain,omitempty" since:"5"` // see BeginAct
+	Changes KeyChange `json:"changes,omitzero"`
+	Domain  bool      `json:"domain,omitempty"` // see BeginAct
 
-	Scope Scope `json:"scope,omitzero" since:"6"` // of its first audit entry, for the last
+	Scope Scope `json:"scope,omitzero"` // of its first audit entry, for the last
 
-	Exports string `json:"exports,omitempty" since:"7"` // the name of its record in State.Exported
+	Exports string `json:"exports,omitempty"` // the name of its record in State.Exported
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -131,44 +131,44 @@ type BeginAct struct {
 	// approval is of all of it.
 	Digest string `json:"digest,omitempty"`
 
-	Whole string `json:"whole,omitempty" since:"3"` // the whole detail, where Detail has only its beginning, for those who approve the act
+	Whole string `json:"whole,omitempty"` // the whole detail, where Detail has only its beginning, for those who approve the act
 
-	Unabridged bool `json:"unabridged,omitempty" since:"4"` // the audit trail gets Whole, up to maxUnabridged bytes
+	Unabridged bool `json:"unabridged,omitempty"` // the audit trail gets Whole, up to maxUnabridged bytes
 
-	Mode  string       `json:"mode,omitempty" since:"3"` // that a token is to have: who will have its code
-	Keys  List[ActKey] `json:"keys,omitzero" since:"3"`  // that it is about, where others have to approve it
-	Nodes List[string] `json:"nodes,omitzero" since:"3"` // that get them
+	Mode  string       `json:"mode,omitempty"` // that a token is to have: who will have its code
+	Keys  List[ActKey] `json:"keys,omitzero"`  // that it is about, where others have to approve it
+	Nodes List[string] `json:"nodes,omitzero"` // that get them
 
-	Kinds  List[string] `json:"kinds,omitzero" since:"3"`   // of the keys that it is about: what they are for after it
-	Brings bool         `json:"brings,omitempty" since:"3"` // they are from another cluster
-	Signer string       `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
-	Escrow string       `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
+	Kinds  List[string] `json:"kinds,omitzero"`   // of the keys that it is about: what they are for after it
+	Brings bool         `json:"brings,omitempty"` // they are from another cluster
+	Signer string       `json:"signer,omitempty"` // label of the slot with whose CA key it signs, where that is not the key itself
+	Escrow string       `json:"escrow,omitempty"` // fingerprint of the master escrow key for which it wraps a key
 
 	// What the act is to achieve, so that authorization can compare who has access then: see access_intended.go.
-	Kept     bool         `json:"kept,omitempty" since:"4"`     // with Mode Manual: the node keeps the code
-	Module   string       `json:"module,omitempty" since:"4"`   // of a token that is new to a slot
-	Token    string       `json:"token,omitempty" since:"4"`    // its serial number, if it exists already
-	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // only the node knows its code, from an earlier slot
-	From     List[string] `json:"from,omitzero" since:"4"`      // State.Origins of the keys on it
-	Renamed  KeyNames     `json:"renamed,omitzero" since:"4"`   // the names that the key in Keys gets
+	Kept     bool         `json:"kept,omitempty"`     // with Mode Manual: the node keeps the code
+	Module   string       `json:"module,omitempty"`   // of a token that is new to a slot
+	Token    string       `json:"token,omitempty"`    // its serial number, if it exists already
+	Reclaims bool         `json:"reclaims,omitempty"` // only the node knows its code, from an earlier slot
+	From     List[string] `json:"from,omitzero"`      // State.Origins of the keys on it
+	Renamed  KeyNames     `json:"renamed,omitzero"`   // the names that the key in Keys gets
 
 	// Claims stand for the keys and names that it changes. Acts with a common claim do not overlap, so that two nodes cannot give one
 	// name to two keys.
-	Claims List[string] `json:"claims,omitzero" since:"4"`
+	Claims List[string] `json:"claims,omitzero"`
 	// Reserves are further claims. No approval covers them, so they may differ when the act is repeated, as a random ID does.
-	Reserves List[string] `json:"reserves,omitzero" since:"6"`
+	Reserves List[string] `json:"reserves,omitzero"`
 
-	Last    bool   `json:"last,omitempty" since:"5"`    // the actor knows that no token will list the key in Keys afterwards
-	Package string `json:"package,omitempty" since:"5"` // ID of the package from a backup that it imports
-	Domain  bool   `json:"domain,omitempty" since:"5"`  // its node handles the domain key of the slot
+	Last    bool   `json:"last,omitempty"`    // the actor knows that no token will list the key in Keys afterwards
+	Package string `json:"package,omitempty"` // ID of the package from a backup that it imports
+	Domain  bool   `json:"domain,omitempty"`  // its node handles the domain key of the slot
 
-	Scope Scope `json:"scope,omitzero" since:"6"` // what its audit entries name besides; it decides nothing, and no approval covers it
+	Scope Scope `json:"scope,omitzero"` // what its audit entries name besides; it decides nothing, and no approval covers it
 
-	Offline List[string] `json:"offline,omitzero" since:"6"` // nodes on whose copies a removal does not rely; no approval covers them
+	Offline List[string] `json:"offline,omitzero"` // nodes on whose copies a removal does not rely; no approval covers them
 
-	Revokes ActRevocation `json:"revokes,omitzero" since:"6"` // only with ActSignCRL
+	Revokes ActRevocation `json:"revokes,omitzero"` // only with ActSignCRL
 
-	Recipient string `json:"recipient,omitempty" since:"7"` // only with ActExport: the fingerprint of the public key for which it wraps
+	Recipient string `json:"recipient,omitempty"` // only with ActExport: the fingerprint of the public key for which it wraps
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -178,7 +178,7 @@ const maxUnabridged = 3500
 type ActKey struct {
 	Fingerprint string `json:"fp"`
 	Label       string `json:"label"`
-	ID          string `json:"id,omitempty" since:"5"` // in hexadecimal; only of a key from a backup
+	ID          string `json:"id,omitempty"` // in hexadecimal; only of a key from a backup
 }
 
 func (c *BeginAct) Kind() string               { return "act.begin" }
@@ -253,12 +253,14 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 		return err
 	}
 	act := c.running(s, m)
-	if m.Actor.Kind != ByNode && s.Protocol() >= protocolGuards { // a node passes policies without anybody's approval
-		var passed []string
-		for _, p := range s.policiesOn(c, m) {
-			passed = append(passed, p.Act)
+	if !s.replays(actsOmitPolicies) {
+		if m.Actor.Kind != ByNode { // a node passes policies without anybody's approval
+			var passed []string
+			for _, p := range s.policiesOn(c, m) {
+				passed = append(passed, p.Act)
+			}
+			act.Passed = ListOf(passed...)
 		}
-		act.Passed = ListOf(passed...)
 	}
 	if c.Act == ActExport {
 		act.Exports = s.beginExport(c, m)
@@ -285,7 +287,7 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
 	}
-	if s.Protocol() >= ProtocolPurposes {
+	if !s.replays(actsOmitKeyChanges) {
 		act.Changes = c.keyChange()
 	}
 	act.Master, act.Escrows = c.mayList(s)
@@ -316,7 +318,7 @@ type EndAct struct {
 	ID     string `json:"id"`
 	Result string `json:"result"` // Done, Refused or Failed
 	Detail string `json:"detail,omitempty"`
-	Key    string `json:"key,omitempty" since:"6"` // fingerprint of the key that the act has created
+	Key    string `json:"key,omitempty"` // fingerprint of the key that the act has created
 }
 
 func (c *EndAct) Kind() string               { return "act.end" }

@@ -10,15 +10,12 @@ import (
 
 // Each audit entry records which slots and keys it is about. Views use that to hide the entries of isolated slots (view_audit.go).
 
-// protocolClientScopes is the first protocol in which the entries that create or change a signing client name its keys.
-const protocolClientScopes = 7
-
 // A Scope names what an audit entry is about, so that no program has to read its detail.
 type Scope struct {
-	Scoped  bool         `json:"scoped,omitempty" since:"6"`  // whether the next fields are filled in; false in entries from before protocol 6
-	Slots   List[string] `json:"slots,omitzero" since:"6"`    // the labels of its slots
-	Keys    List[string] `json:"keys,omitzero" since:"6"`     // the fingerprints of its first 16 keys; one that signs for another is last
-	Related string       `json:"related,omitempty" since:"6"` // a second object: "package/ID", or "certificate/SUBJECT" of another key
+	Scoped  bool         `json:"scoped,omitempty"`  // whether the next fields are filled in; false in entries from before protocol 6
+	Slots   List[string] `json:"slots,omitzero"`    // the labels of its slots
+	Keys    List[string] `json:"keys,omitzero"`     // the fingerprints of its first 16 keys; one that signs for another is last
+	Related string       `json:"related,omitempty"` // a second object: "package/ID", or "certificate/SUBJECT" of another key
 }
 
 // The beginnings of Scope.Related.
@@ -76,7 +73,10 @@ func (s *State) scopeOf(cmd Command) Scope {
 // keysOfClient returns the keys that a signing client can use. It returns nil for a client that is not limited to named keys: its
 // entries are about the whole slot.
 func (s *State) keysOfClient(client *SigningClient) []string {
-	if client == nil || len(client.Keys) == 0 || s.Protocol() < protocolClientScopes {
+	if s.replays(clientEntriesOmitKeys) {
+		return nil
+	}
+	if client == nil || len(client.Keys) == 0 {
 		return nil
 	}
 
@@ -93,7 +93,10 @@ func (s *State) existing(list []string) []string {
 
 // recordedScope completes the Scope of a new entry with the slots of its object and of its keys.
 func (s *State) recordedScope(e Entry, m Meta) Scope {
-	if m.unscoped || s.Protocol() < protocolScopes {
+	if s.replays(entriesLackScope) {
+		return Scope{}
+	}
+	if m.unscoped {
 		return Scope{}
 	}
 

@@ -63,7 +63,7 @@ func TestEntriesNameKeysOfClient(t *testing.T) {
 		"by label and fingerprint": {s, clientFor("test", "key-2"), []string{"key-1", "key-2"}},
 		"changed":                  {added, change, []string{"key-2"}},
 		"all keys":                 {s, clientFor(), nil},
-		"with an older member":     {speaking(s, protocolClientScopes-1), clientFor("test"), nil},
+		"with an older member":     {speaking(s, lastOf(clientEntriesOmitKeys)), clientFor("test"), nil},
 	} {
 		entries := play(t, c.before, step{"node1", anna, c.cmd}).Audit[len(c.before.Audit):]
 		i := slices.IndexFunc(entries, func(e Entry) bool { return e.Act == c.cmd.Kind() })
@@ -89,7 +89,7 @@ func TestHashCoversScope(t *testing.T) {
 func TestScopesWaitForAllMembers(t *testing.T) {
 	s := teams(t)
 	old := s.Nodes["node2"]
-	old.Protocol = protocolScopes - 1
+	old.Protocol = lastOf(entriesLackScope)
 	s.Nodes = maps.Clone(s.Nodes)
 	s.Nodes["node2"] = old
 	begin := &BeginAct{ID: "a", Act: keyCreate, Object: "slot/open", Slot: "open", Permission: MayManageKeys}

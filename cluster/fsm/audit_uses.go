@@ -11,9 +11,6 @@ import (
 // Each node stores on its disk what clients have done with keys, and delivers it to the audit log in order, exactly once. A client with
 // SigningClient.Record gets an entry for each use. The uses of other clients are counted.
 
-// ProtocolUses is the first protocol with ReportUses.
-const ProtocolUses = 7
-
 // The acts of the audit entries about the use of keys.
 const (
 	ActUse      = "signing.use"    // one use

@@ -11,7 +11,7 @@ type Actor struct {
 	Kind string `json:"kind"` // ByAccount, ByConsole, ByClient or ByNode
 	Name string `json:"name"` // account name, user name on the node, client name, or node name
 
-	Token string `json:"token,omitempty" since:"4"` // ID of the API token with which a program acts for the account
+	Token string `json:"token,omitempty"` // ID of the API token with which a program acts for the account
 }
 
 // Kinds of actors.
@@ -19,7 +19,7 @@ const (
 	ByAccount = "account" // logged in with an account of the cluster
 	ByConsole = "console" // on the Unix socket of a node, where file permissions decide
 	ByNode    = "node"    // the daemon by itself
-	ByClient  = "client"  // a PKCS#11 client; since protocol 4
+	ByClient  = "client"  // a PKCS#11 client
 )
 
 // String is how the actor shows up beside what it made. It leaves out the API token, so it must not be read back to act.
@@ -66,7 +66,7 @@ const (
 	CryptoOfficer   = "crypto-officer"   // slots, keys, packages, applications
 	CryptoUser      = "crypto-user"      // opens slots, restarts applications
 	Auditor         = "auditor"          // looks at everything
-	BackupOperator  = "backup-operator"  // creates backups, and takes them away; since protocol 3
+	BackupOperator  = "backup-operator"  // creates backups, and takes them away
 )
 
 // Roles lists the roles in the order in which people read them.
@@ -118,7 +118,6 @@ const (
 
 // grant says who has a permission.
 type grant struct {
-	since    int      // first Protocol that knows the permission
 	roles    []string // accounts with one of these roles
 	some     bool     // it is about no slot, and a role for some slots is enough
 	slots    bool     // it is about one slot at a time, so a role for some slots gives it for those
@@ -138,40 +137,40 @@ var (
 // a node can replace this program, so a refusal there would keep nobody out, and it is the way back when
 // the last security officer is locked out. What is done there is audited under the name of the node.
 var grants = map[Permission]grant{
-	MayCreateCluster:  {since: 1, console: true, node: true},
-	MayManageNodes:    {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayManageTrust:    {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayManageAccounts: {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayManageCodes:    {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayManageSlots:    {since: 1, roles: []string{CryptoOfficer}, slots: true, console: true},
-	MayActivate:       {since: 1, roles: users, slots: true, console: true},
-	MayTendCodes:      {since: 1, roles: officers, slots: true, console: true, node: true},
-	MayManageKeys:     {since: 1, roles: []string{CryptoOfficer}, slots: true, console: true},
-	MaySynchronize:    {since: 1, roles: []string{CryptoOfficer}, slots: true, console: true, node: true},
-	MayManageApps:     {since: 1, roles: []string{CryptoOfficer}, console: true},
-	MayRestartApps:    {since: 1, roles: users, console: true, node: true},
-	MayView:           {since: 1, roles: Approvers(), some: true, operator: true, console: true},
-	MayExportAudit:    {since: 1, roles: []string{SecurityOfficer, Auditor}, console: true},
-	MayKeepAccount:    {since: 1, everyone: true, inPerson: true, console: true}, // for its own account; for others', see State.own
-	MayTellSeat:       {since: 1, roles: officers, slots: true, console: true, node: true},
-	MayAdmit:          {since: 1, node: true},
-	MayReport:         {since: 1, node: true},
-	MayEndAct:         {since: 1, everyone: true, console: true, node: true},
+	MayCreateCluster:  {console: true, node: true},
+	MayManageNodes:    {roles: []string{SecurityOfficer}, console: true},
+	MayManageTrust:    {roles: []string{SecurityOfficer}, console: true},
+	MayManageAccounts: {roles: []string{SecurityOfficer}, console: true},
+	MayManageCodes:    {roles: []string{SecurityOfficer}, console: true},
+	MayManageSlots:    {roles: []string{CryptoOfficer}, slots: true, console: true},
+	MayActivate:       {roles: users, slots: true, console: true},
+	MayTendCodes:      {roles: officers, slots: true, console: true, node: true},
+	MayManageKeys:     {roles: []string{CryptoOfficer}, slots: true, console: true},
+	MaySynchronize:    {roles: []string{CryptoOfficer}, slots: true, console: true, node: true},
+	MayManageApps:     {roles: []string{CryptoOfficer}, console: true},
+	MayRestartApps:    {roles: users, console: true, node: true},
+	MayView:           {roles: Approvers(), some: true, operator: true, console: true},
+	MayExportAudit:    {roles: []string{SecurityOfficer, Auditor}, console: true},
+	MayKeepAccount:    {everyone: true, inPerson: true, console: true}, // for its own account; for others', see State.own
+	MayTellSeat:       {roles: officers, slots: true, console: true, node: true},
+	MayAdmit:          {node: true},
+	MayReport:         {node: true},
+	MayEndAct:         {everyone: true, console: true, node: true},
 
-	MayRevokeTokens: {since: 4, everyone: true, console: true}, // for others', see RevokeAPIToken
+	MayRevokeTokens: {everyone: true, console: true}, // for others', see RevokeAPIToken
 
-	MayManagePolicies: {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayApprove:        {since: 1, roles: Approvers(), some: true, inPerson: true},
-	MayWithdraw:       {since: 1, roles: Approvers(), some: true, console: true},
+	MayManagePolicies: {roles: []string{SecurityOfficer}, console: true},
+	MayApprove:        {roles: Approvers(), some: true, inPerson: true},
+	MayWithdraw:       {roles: Approvers(), some: true, console: true},
 
-	MayManageBackups: {since: 3, roles: []string{SecurityOfficer}, console: true},
-	MayMakeBackups:   {since: 3, roles: append(slices.Clip(officers), BackupOperator), console: true, node: true},
-	MayDrill:         {since: 3, roles: officers, console: true},
+	MayManageBackups: {roles: []string{SecurityOfficer}, console: true},
+	MayMakeBackups:   {roles: append(slices.Clip(officers), BackupOperator), console: true, node: true},
+	MayDrill:         {roles: officers, console: true},
 
-	MayManageEscrow: {since: 3, roles: []string{SecurityOfficer}, console: true},
-	MayRecover:      {since: 3, roles: officers, slots: true, console: true},
+	MayManageEscrow: {roles: []string{SecurityOfficer}, console: true},
+	MayRecover:      {roles: officers, slots: true, console: true},
 
-	MayCloseExports: {since: 7, roles: officers, slots: true, console: true},
+	MayCloseExports: {roles: officers, slots: true, console: true},
 }
 
 // AnySlot asks Authorize whether there is a slot for which the actor has the permission. It is no label.

@@ -24,17 +24,17 @@ type Backup struct {
 
 	Drills []Drill `json:"drills,omitempty"` // the newest last
 
-	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backup_stored.go
+	Keys map[string]BackedUp `json:"keys,omitempty"` // by node and slot: see backup_stored.go
 
-	Tested map[string]Tested `json:"tested,omitempty" since:"5"` // by fingerprint and slot: see backup_drill.go
+	Tested map[string]Tested `json:"tested,omitempty"` // by fingerprint and slot: see backup_drill.go
 
-	Recheck  Recheck  `json:"recheck,omitzero" since:"6"`
-	Rollback Rollback `json:"rollback,omitzero" since:"6"` // the last one
+	Recheck  Recheck  `json:"recheck,omitzero"`
+	Rollback Rollback `json:"rollback,omitzero"` // the last one
 
-	Earlier []EarlierKey `json:"earlier,omitempty" since:"6"` // the newest first
+	Earlier []EarlierKey `json:"earlier,omitempty"` // the newest first
 
-	Files  map[string]DrilledFile `json:"files,omitempty" since:"7"`  // by SHA-256: see backup_carried.go
-	Proved map[string]ProvedKeys  `json:"proved,omitempty" since:"7"` // by that and slot
+	Files  map[string]DrilledFile `json:"files,omitempty"`  // by SHA-256: see backup_carried.go
+	Proved map[string]ProvedKeys  `json:"proved,omitempty"` // by that and slot
 }
 
 // IsZero reports whether nothing is known of backups.
@@ -82,18 +82,18 @@ type BackupRun struct {
 
 	// Opens is a digest that describes the newest backup there that can be restored, as are Guards and Codes; see catalog.OpensOf.
 	// They are empty if there is none.
-	Opens  string `json:"opens,omitempty" since:"4"`
-	Guards string `json:"guards,omitempty" since:"4"`
-	Codes  string `json:"codes,omitempty" since:"4"`
+	Opens  string `json:"opens,omitempty"`
+	Guards string `json:"guards,omitempty"`
+	Codes  string `json:"codes,omitempty"`
 
-	Unlisted string `json:"unlisted,omitempty" since:"4"` // why the node cannot verify that its backups are still there
+	Unlisted string `json:"unlisted,omitempty"` // why the node cannot verify that its backups are still there
 
-	Newest NewestBackup `json:"newest,omitzero" since:"5"` // the backup that Opens, Guards and Codes describe
+	Newest NewestBackup `json:"newest,omitzero"` // the backup that Opens, Guards and Codes describe
 
-	Address string `json:"address,omitempty" since:"6"` // the directory or URL of the destination
+	Address string `json:"address,omitempty"` // the directory or URL of the destination
 
 	// Refused is set if the node's HSM refused keys for its last backup. It is the latest time at which one of them became due.
-	Refused time.Time `json:"refused,omitzero" since:"7"`
+	Refused time.Time `json:"refused,omitzero"`
 }
 
 // A NewestBackup is the newest backup at a destination that can be restored.

@@ -31,7 +31,7 @@ type BackupCard struct {
 	By     string    `json:"by"`
 	Share  int       `json:"share,omitempty"` // the number of the share that it opens, from 1; 0: none
 
-	Lost bool `json:"lost,omitempty" since:"4"` // a custodian who also used it has removed it as lost
+	Lost bool `json:"lost,omitempty"` // a custodian who also used it has removed it as lost
 }
 
 // IsZero reports whether no card is known.
@@ -56,8 +56,6 @@ const (
 	maxBackupCards = 100
 	maxCardShares  = 9
 	maxHolder      = 100
-
-	protocolHolders = 4 // nobody gets a second share by the card of another person
 )
 
 // PutBackupCard registers a card, or changes its holder.
@@ -91,8 +89,10 @@ func (c *PutBackupCard) apply(s *State, m Meta) error {
 	if i := s.Backup.Cards.find(c.Point); i >= 0 {
 		// A card with a share must not pass to a person who has another share: fewer people could then open the keys.
 		another := func(k BackupCard) bool { return k.Holder == c.Holder && k.Share > 0 && k.Share != known[i].Share }
-		if s.Protocol() >= protocolHolders && known[i].Share > 0 && slices.ContainsFunc(known, another) {
-			return refuse("card-second-share", c.Holder)
+		if !s.replays(secondShareAllowed) {
+			if known[i].Share > 0 && slices.ContainsFunc(known, another) {
+				return refuse("card-second-share", c.Holder)
+			}
 		}
 		known[i].Holder = c.Holder
 		known[i].Lost = false
@@ -139,7 +139,7 @@ type ProtectBackups struct {
 	Replaces string `json:"replaces,omitempty"` // digest of the lock that its author saw; "": there was none
 
 	// Holders has the holder of each card. The lock has one share for each of them, so it is wrong once a card changes hands.
-	Holders []string `json:"holders,omitempty" since:"4"`
+	Holders []string `json:"holders,omitempty"`
 }
 
 func (c *ProtectBackups) Kind() string { return backupCards }

@@ -12,9 +12,6 @@ import (
 // which keys a drill has verified in the file with a certain digest. A person then says where that file is kept, which no node can check.
 // So it is kept apart from the stored backups, on which sealing and retention rely.
 
-// ProtocolCarried is the first protocol with carried backups.
-const ProtocolCarried = 7
-
 const (
 	backupCarry  = "backup.carry"
 	backupForget = "backup.carry-end"

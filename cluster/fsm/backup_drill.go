@@ -10,9 +10,6 @@ import (
 // A drill tests whether the keys of a backup can be restored, without restoring them. This file records the result of each drill, and
 // what drills have shown of each key.
 
-// ProtocolDrillTokens is the first protocol in which drills name the tokens that opened the keys, and a failure outlasts its backup.
-const ProtocolDrillTokens = 6
-
 // A Drill is the result of testing whether the keys of a backup can be restored, without restoring any. The node that ran it
 // keeps the signed result.
 type Drill struct {
@@ -27,16 +24,16 @@ type Drill struct {
 	Failed int       `json:"failed"` // the number of keys in the backup that cannot be restored
 	Absent int       `json:"absent"` // the number of keys that the node had and the backup lacks
 
-	Excused int    `json:"excused,omitempty" since:"4"` // those of Absent that a person has accepted, or has ordered to be destroyed
-	Opens   string `json:"opens,omitempty" since:"4"`   // digest of the recovery code and the backup key that opened it
+	Excused int    `json:"excused,omitempty"` // those of Absent that a person has accepted, or has ordered to be destroyed
+	Opens   string `json:"opens,omitempty"`   // digest of the recovery code and the backup key that opened it
 
-	Partial bool `json:"partial,omitempty" since:"5"` // it has left out slots of the backup
+	Partial bool `json:"partial,omitempty"` // it has left out slots of the backup
 
-	OpenedOnly int `json:"opened_only,omitempty" since:"6"` // those of Proved that the admin token opened, and not the token of their slot
+	OpenedOnly int `json:"opened_only,omitempty"` // those of Proved that the admin token opened, and not the token of their slot
 
-	KeysOnly bool `json:"keys_only,omitempty" since:"6"` // the accounts in the backup could not restore the whole cluster
+	KeysOnly bool `json:"keys_only,omitempty"` // the accounts in the backup could not restore the whole cluster
 
-	SHA256 string `json:"sha256,omitempty" since:"7"` // of the backup file
+	SHA256 string `json:"sha256,omitempty"` // of the backup file
 }
 
 // Good reports whether every key in the backup could have been restored.
@@ -87,7 +84,7 @@ type Tested struct {
 	Opens  string    `json:"opens"`  // see Drill
 	Result string    `json:"result"` // TestVerified, TestOpened, TestFailed or TestMissing
 
-	Failure *DrillFailure `json:"failure,omitempty" since:"6"` // set once the key has failed: see backup_drill_failures.go
+	Failure *DrillFailure `json:"failure,omitempty"` // set once the key has failed: see backup_drill_failures.go
 }
 
 // Results of a Tested.
@@ -116,8 +113,8 @@ type ReportTested struct {
 	Result string   `json:"result"`
 	Keys   []string `json:"keys"` // fingerprints
 
-	From  string `json:"from,omitempty" since:"6"`  // the node that created the backup
-	Index uint64 `json:"index,omitempty" since:"6"` // the log index of the state in the backup
+	From  string `json:"from,omitempty"`  // the node that created the backup
+	Index uint64 `json:"index,omitempty"` // the log index of the state in the backup
 }
 
 func (c *ReportTested) Kind() string               { return "backup.tested" }

@@ -5,10 +5,7 @@ import "slices"
 // Each choice of smart cards creates a new backup key. This file remembers the earlier backup keys, because their backups still count as
 // long as the current recovery code and cards open them.
 
-const (
-	protocolEarlierKeys = 6
-	maxEarlierKeys      = 20 // backups for a forgotten backup key do not count
-)
+const maxEarlierKeys = 20 // backups for a forgotten backup key do not count
 
 // An EarlierKey says what opens the backups from before a change of the recovery code or the cards.
 type EarlierKey struct {
@@ -22,7 +19,10 @@ type EarlierKey struct {
 func (s *State) retireBackupKey() {
 	code := s.Backup.Code.Digest()
 	b := &s.Backup
-	if s.Protocol() < protocolEarlierKeys || code == "" {
+	if s.replays(earlierBackupKeysForgotten) {
+		return
+	}
+	if code == "" {
 		return
 	}
 	e := EarlierKey{Opens: b.Opens(), Code: code, Need: b.Cards.Need}

@@ -42,7 +42,7 @@ func TestWhichBackupsCount(t *testing.T) {
 func TestRestoredKeyKeepsTheHistoryOfItsProtection(t *testing.T) {
 	born := Held{Fingerprint: "born", Protected: true, Born: true, ProtectedSince: epoch}
 	now := epoch.AddDate(1, 0, 0)
-	for protocol, kept := range map[int]bool{ProtocolProtections: true, ProtocolProtections - 1: false} {
+	for protocol, kept := range map[int]bool{MinProtocol: true, lastOf(protectionsLostInRestore): false} {
 		lost := &State{Nodes: map[string]Node{"node1": {Protocol: protocol}}}
 		lost.Backup.After = &Restored{Slots: map[string]LostSlot{"ca": {Keys: map[string]LostKey{"born": {Latest: LatestCopy{Born: true, ProtectedSince: epoch}}}}}}
 		vanished := &State{Nodes: lost.Nodes, Vanished: map[string]Vanished{destructionName("ca", "born"): {Slot: "ca", Key: born}}}

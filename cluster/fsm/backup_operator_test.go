@@ -16,11 +16,4 @@ func TestBackupOperator(t *testing.T) {
 	if err := (&SetPolicy{Act: keyDestroy, Needs: 1, Role: BackupOperator}).validate(); !isCode(err, Invalid) {
 		t.Errorf("backup operators approve: %v", err)
 	}
-
-	old := s.Nodes["node1"]
-	old.Protocol = protocolOperator - 1
-	s.Nodes = with(s.Nodes, "node1", old)
-	if err := s.Follows(operator); !isCode(err, Upgrade) {
-		t.Errorf("beside an older program: %v", err)
-	}
 }

@@ -8,9 +8,6 @@ import (
 // A forced recovery or a rollback can undo changes that people rely on, such as a new recovery code or the removal of an account. The
 // cluster cannot know which, so people check them again. Package node/coverage/checklist shows the items with those of a restore.
 
-// protocolRecheck is the first protocol in which confirmations end when their facts change.
-const protocolRecheck = 6
-
 // Items of a Recheck.
 const (
 	ItemChanges = "changes" // only after a rollback
@@ -37,7 +34,7 @@ func (b Backup) Unproved() bool { return b.Recheck.Asks(ItemCode) || b.Recheck.A
 
 // beginRecheck opens each item that applies, even if it was checked after an earlier event.
 func (s *State) beginRecheck(m Meta, rolledBack bool) {
-	if s.Protocol() < protocolRecheck {
+	if s.replays(confirmationsLast) {
 		return
 	}
 	applies := map[string]bool{

@@ -51,7 +51,10 @@ func (s *State) Reveals(p BackupPoint) bool {
 	n, member := s.Nodes[p.Node]
 	last := s.Backup.Rollback
 	recorded := p.Hash == last.Later.Hash || !p.Created.After(last.Time) || !p.Created.After(last.Later.Created)
-	return s.Protocol() >= protocolRecheck && member && n.Admits(p.Key) && !recorded && s.LacksChangesOf(p)
+	if s.replays(rollbacksUnrecorded) {
+		return false
+	}
+	return member && n.Admits(p.Key) && !recorded && s.LacksChangesOf(p)
 }
 
 // ReportRollback is a node's report of a verified backup that has changes which the node lacks.

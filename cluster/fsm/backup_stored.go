@@ -32,7 +32,7 @@ type StoredBackup struct {
 	Opens   string    `json:"opens"`           // digest of the recovery code and the backup key that it needs
 	Keys    []byte    `json:"keys"`            // those for which it is the newest, KeyMarkSize bytes each
 
-	Under string `json:"under,omitempty" since:"6"` // the ID of the wrapping key that they need as well
+	Under string `json:"under,omitempty"` // the ID of the wrapping key that they need as well
 }
 
 // Limits of a ReportBackedUp, which fits one command: a key is listed twice at most, for its own machine and for others.
@@ -136,15 +136,12 @@ func (s *State) forgetBackedUp(node, slot string) {
 
 // A removed node no longer checks its files, so they do not count. But they may be the only backups of keys that cannot be backed up
 // again. So the node's report on those keys stays in the State, under a name that no node can have.
-const (
-	removedPrefix          = "removed/"
-	protocolRemovedBackups = 6
-)
+const removedPrefix = "removed/"
 
 // keepBackupsOf keeps the part of a leaving node's report that lists the only backups of keys on other machines. It also drops what was
 // kept at earlier removals and is no longer needed.
 func (s *State) keepBackupsOf(leaving string) {
-	if s.Protocol() < protocolRemovedBackups {
+	if s.replays(backupsEndWithNodes) {
 		return
 	}
 	for _, name := range sorted(s.Backup.Keys) {

@@ -95,7 +95,10 @@ func (c *BeginAct) kinds(s *State) []string {
 // restoresElsewhere reports whether an act copies keys from a backup to a token that never had them. The first copy of a key after a
 // restore of the cluster does not count, because the key has no other way back.
 func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
-	if c.Act != backupRestore || s.Protocol() < protocolAccess {
+	if s.replays(accessByList) {
+		return false
+	}
+	if c.Act != backupRestore {
 		return false
 	}
 	lost := s.lostBy(s.Slots[c.Slot])

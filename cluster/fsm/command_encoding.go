@@ -16,7 +16,7 @@ type LogEntry struct {
 	Command Command `json:"-"` // Data, decoded
 }
 
-// Protocol returns the lowest protocol whose programs can read e.
+// Protocol returns the protocol that a program needs to read e, or 0 if MinProtocol is enough.
 func (e *LogEntry) Protocol() int {
 	return max(protocol(e.Command), fieldsSince(reflect.ValueOf(e.Meta)))
 }

@@ -151,7 +151,7 @@ func ownActs(cmd Command) []string {
 
 // furtherActs returns the acts that a command amounts to besides its own.
 func (s *State) furtherActs(r rules, m Meta) (acts []string) {
-	if s.Protocol() < protocolGuards {
+	if s.replays(noFurtherActs) {
 		return nil
 	}
 	if r.removes != (seats{}) {

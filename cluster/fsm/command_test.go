@@ -14,15 +14,12 @@ func TestKinds(t *testing.T) {
 		if got := k.make().Kind(); got != name {
 			t.Errorf("%q makes a command that calls itself %q", name, got)
 		}
-		if k.since < 1 || k.since > Protocol {
-			t.Errorf("%q is known since protocol %d", name, k.since)
-		}
 		if _, ok := grants[k.may]; !ok && name != "act.begin" && name != "approval.request" {
 			t.Errorf("%q needs the permission %q, which nobody has", name, k.may)
 		}
 	}
 	for p, g := range grants {
-		if g.since < 1 || g.since > Protocol || len(g.roles) == 0 && !g.everyone && !g.node {
+		if len(g.roles) == 0 && !g.everyone && !g.node {
 			t.Errorf("permission %q: %+v", p, g)
 		}
 	}
@@ -441,29 +438,6 @@ func TestAuditTrail(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("audit trail:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-// A command that a member's program does not know is not proposed.
-func TestProtocolGate(t *testing.T) {
-	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
-	if err := s.Follows(&RemoveApp{}); err != nil {
-		t.Errorf("every member speaks protocol %d: %v", Protocol, err)
-	}
-	old := s.Nodes["node2"]
-	old.Protocol = 1
-	s.Nodes = with(s.Nodes, "node2", old)
-	if err := check(s.Follows(&SetSync{Sync: SyncPolicy{Mode: Automatic}}), s.Follows(&RemoveApp{})); err != nil {
-		t.Errorf("what protocol 1 knows: %v", err)
-	}
-	for _, cmd := range []Command{
-		&SetVote{}, &SetSync{Sync: SyncPolicy{Data: true}}, &ReportKeys{Put: []Held{{}, {Traits: "u1"}}}, &RequestApproval{Command: "slot.sync", Data: []byte(`{"sync":{"data":true}}`)},
-	} {
-		err := s.Follows(cmd)
-		wantCode(t, err, Upgrade)
-		if !strings.Contains(err.Error(), `"node2"`) {
-			t.Errorf("the error does not name the node: %v", err)
-		}
 	}
 }
 

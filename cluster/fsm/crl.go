@@ -11,12 +11,6 @@ import (
 // crl_commands.go the commands with which people change that record. crl_signed.go numbers and stores signed lists, crl_import.go imports
 // the lists of other programs, and crl_issued.go records the certificates that can be revoked.
 
-// ProtocolCRLs is the first protocol with revocation lists.
-const ProtocolCRLs = 5
-
-// ProtocolLongCRLs is the first protocol with the current limits, with lists in parts, and with imports of several lists.
-const ProtocolLongCRLs = 6
-
 // Limits of revocation lists. MaxImported is below MaxRevocations, so that people can still revoke after an import.
 const (
 	MaxRevocations = 30_000 // of one key
@@ -25,9 +19,9 @@ const (
 	maxCRLs        = 200 // lists that are switched on
 )
 
-// revocationLimits returns MaxImported and MaxRevocations, or the lower limits of an older member.
+// revocationLimits returns MaxImported and MaxRevocations, or the lower limits of shortCRLs.
 func (s *State) revocationLimits() (imported, all int) {
-	if s.Protocol() < ProtocolLongCRLs {
+	if s.replays(shortCRLs) {
 		return 3000, 4000
 	}
 	return MaxImported, MaxRevocations
@@ -61,11 +55,11 @@ type CRL struct {
 	// Paused is set if the list was switched off since then, so that another program may have signed lists with the key.
 	Paused bool `json:"paused,omitempty"`
 
-	LastImport ImportedCRL `json:"last_import,omitzero" since:"7"`  // it stays when Keyferry signs the next list; see crl_holds.go
-	EndedHolds []EndedHold `json:"ended_holds,omitempty" since:"7"` // the oldest first
+	LastImport ImportedCRL `json:"last_import,omitzero"`  // it stays when Keyferry signs the next list; see crl_holds.go
+	EndedHolds []EndedHold `json:"ended_holds,omitempty"` // the oldest first
 
 	// Partial is set if a list that may be incomplete was imported since a person last signed one, whether or not it became Current.
-	Partial bool `json:"partial,omitempty" since:"7"`
+	Partial bool `json:"partial,omitempty"`
 }
 
 // A Revocation is one entry of a CRL.

@@ -8,9 +8,6 @@ import (
 // A hold is a revocation that a later list of another program can end. The lists that Keyferry signs do not show which holds have ended, or
 // from which list a hold came. So the record of a key (crl.go) remembers both, for later imports.
 
-// ProtocolCRLHistory is the first protocol in which a record remembers its last import and the holds that have ended.
-const ProtocolCRLHistory = 7
-
 const maxEndedHolds = 500 // for each key; they share one record of a snapshot with the beginning of its list
 
 // An ImportedCRL identifies a list that an import has made the current one.

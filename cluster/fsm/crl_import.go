@@ -23,12 +23,12 @@ type ImportCRL struct {
 	Entries []Revocation `json:"entries,omitempty"` // of List, ordered like CRL.Revocations
 
 	// Changes are what other lists add, in the same order. ReasonRelease removes a hold, and no hold replaces an entry.
-	Changes []Revocation `json:"changes,omitempty" since:"6"`
-	Highest string       `json:"highest,omitempty" since:"6"` // the highest CRL number of those other lists
-	Staged  int          `json:"staged,omitempty" since:"6"`  // how many StageCRL commands precede this one
+	Changes []Revocation `json:"changes,omitempty"`
+	Highest string       `json:"highest,omitempty"` // the highest CRL number of those other lists
+	Staged  int          `json:"staged,omitempty"`  // how many StageCRL commands precede this one
 
-	Scope   string `json:"scope,omitempty" since:"7"`   // digest of the issuing distribution point of List
-	Partial bool   `json:"partial,omitempty" since:"7"` // List or one of the other lists may be incomplete; see SignedCRL.Scoped
+	Scope   string `json:"scope,omitempty"`   // digest of the issuing distribution point of List
+	Partial bool   `json:"partial,omitempty"` // List or one of the other lists may be incomplete; see SignedCRL.Scoped
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }
@@ -85,7 +85,7 @@ func (c *ImportCRL) Merged(s *State, version uint64, now time.Time) (CRL, error)
 		return l, refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
 	}
 
-	remembers := s.Protocol() >= ProtocolCRLHistory
+	remembers := !s.replays(crlImportsForgotten)
 	own := remembers && old.SignedHere(c.List.DER) // it has nothing that the record does not know, and stays as it was signed
 	if !own {
 		l.Revocations = c.withEntries(old, latest, version)

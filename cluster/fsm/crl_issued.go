@@ -21,7 +21,7 @@ type IssuedCertificate struct {
 	CA      bool      `json:"ca,omitempty"`
 	Time    time.Time `json:"time,omitzero"` // apply sets it
 
-	NoCRL bool `json:"no_crl,omitempty" since:"7"` // it is known to have no CRL address
+	NoCRL bool `json:"no_crl,omitempty"` // it is known to have no CRL address
 }
 
 // RecordIssued adds an IssuedCertificate. A node sends it before it stores or hands out the certificate.

@@ -78,15 +78,11 @@ func (s *State) joined(staged int, last CRLPart) (all CRLPart, err error) {
 	return all, nil
 }
 
-// split divides p into commands that stage parts of it, and the rest, which the final command carries.
-func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
+// splitCRL divides p into commands that stage parts of it, and the rest, which the final command carries.
+func splitCRL(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
 	stage := func(part CRLPart) {
 		part.Act = p.Act
 		staged = append(staged, &StageCRL{of, part})
-	}
-
-	if s.Protocol() < ProtocolLongCRLs {
-		return nil, p
 	}
 
 	for ; len(p.DER) > partSize; p.DER = p.DER[partSize:] {
@@ -108,16 +104,16 @@ func (s *State) split(of CRLRef, p CRLPart) (staged []Command, last CRLPart) {
 }
 
 // InParts returns commands that each fit into a log entry, and in their order have the effect of c.
-func (c StoreCRL) InParts(s *State) []Command {
-	staged, last := s.split(c.Of, CRLPart{Act: c.Act, DER: c.List.DER})
+func (c StoreCRL) InParts() []Command {
+	staged, last := splitCRL(c.Of, CRLPart{Act: c.Act, DER: c.List.DER})
 	c.List.DER = last.DER
 	c.Staged = len(staged)
 	return append(staged, &c)
 }
 
 // InParts returns commands that each fit into a log entry, and in their order have the effect of c.
-func (c ImportCRL) InParts(s *State) []Command {
-	staged, last := s.split(c.Of, CRLPart{c.Act, c.List.DER, c.Entries, c.Changes})
+func (c ImportCRL) InParts() []Command {
+	staged, last := splitCRL(c.Of, CRLPart{c.Act, c.List.DER, c.Entries, c.Changes})
 	c.List.DER = last.DER
 	c.Entries = last.Entries
 	c.Changes = last.Changes

@@ -33,7 +33,7 @@ func byDaemon(commands []Command) (steps []step) {
 func throughSnapshot(t *testing.T, s *State) *State {
 	t.Helper()
 	var b bytes.Buffer
-	if err := writeSnapshot(s, &b, snapshotLimits{total: maxSnapshot, record: maxRecord}); err != nil { // as for protocol 6
+	if err := writeSnapshot(s, &b, snapshotLimits{total: maxSnapshot, record: 2 * MaxCommand}); err != nil { // no record has a whole list
 		t.Fatal(err)
 	}
 	read, err := ReadSnapshot(&b)
@@ -48,7 +48,7 @@ func TestLongListsComeInParts(t *testing.T) {
 	c := longestImport()
 	end := step{"node1", anna, &EndAct{ID: "node1", Result: Done}}
 	s := listed(t, begins("node1", anna, ActImportCRL))
-	steps := byDaemon(c.InParts(s))
+	steps := byDaemon(c.InParts())
 	last := steps[len(steps)-1]
 	wantReason(t, "without a part", play(t, s, steps[1:len(steps)-1]...), last, "crl-changed")
 	wantReason(t, "from another node", s, step{"node2", daemon2, steps[0].cmd}, "record-without-action")
@@ -65,24 +65,19 @@ func TestLongListsComeInParts(t *testing.T) {
 	s = play(t, s, revokes("f", 1), begins("node1", anna, ActSignCRL))
 	store := stores(s, "node1", "8").cmd.(*StoreCRL)
 	store.List.DER = bytes.Repeat([]byte("abc"), MaxCRLSize/3)
-	s = play(t, play(t, s, reserves(s, "node1", "8")), byDaemon(store.InParts(s))...)
+	s = play(t, play(t, s, reserves(s, "node1", "8")), byDaemon(store.InParts())...)
 	if l := s.CRLs["key-1"]; len(l.Unlisted()) > 0 || !bytes.Equal(l.Current.DER, store.List.DER) {
 		t.Errorf("%d unlisted, %d bytes", len(l.Unlisted()), len(l.Current.DER))
 	}
 }
 
-func TestOlderNodesKeepTheirLimits(t *testing.T) {
-	s := speaking(listed(t), ProtocolCRLs)
+func TestOldLogsKeepTheirLimits(t *testing.T) {
+	s := speaking(listed(t), lastOf(shortCRLs))
 	c := longestImport()
 	c.Entries = c.Entries[:3001]
 	c.Changes = nil
-	if _, err := c.Merged(s, 1, epoch); !isCode(err, Full) || len(c.InParts(s)) != 1 {
+	if _, err := c.Merged(s, 1, epoch); !isCode(err, Full) {
 		t.Errorf("3001 entries: %v", err)
-	}
-	for _, cmd := range []Command{&ImportCRL{Of: testList}, &StageCRL{}, &BeginAct{Revokes: ActRevocation{Days: 1}}} {
-		if err := s.Follows(cmd); !isCode(err, Upgrade) {
-			t.Errorf("%s: %v", cmd.Kind(), err)
-		}
 	}
 }
 

@@ -5,9 +5,6 @@ import "encoding/hex"
 // The act that signs a list can first revoke a certificate, and even switch the key's lists on. So a person needs one request for
 // approval instead of several.
 
-// ProtocolAutomaticRevoking is the first protocol with ActRevocation.Automatic.
-const ProtocolAutomaticRevoking = 7
-
 // An ActRevocation is a revocation that is applied at the start of the act that signs a list. Revoking and signing have the same
 // policies, so one request covers both.
 type ActRevocation struct {
@@ -16,7 +13,7 @@ type ActRevocation struct {
 	// If Days is set, the lists of the key are switched on first, as by SetCRL.
 	Days      int    `json:"days,omitempty"`
 	PublicKey string `json:"public_key,omitempty"` // hexadecimal
-	Automatic bool   `json:"automatic,omitempty" since:"7"`
+	Automatic bool   `json:"automatic,omitempty"`
 }
 
 // revocation returns the commands that c.Revokes stands for, if any.

@@ -34,7 +34,7 @@ type SignedCRL struct {
 	By         string    `json:"by,omitempty"`       // apply sets it
 	Imported   bool      `json:"imported,omitempty"` // apply sets it
 
-	Scoped bool `json:"scoped,omitempty" since:"6"` // it has an issuing distribution point, or lacks its delta list, so it may be incomplete
+	Scoped bool `json:"scoped,omitempty"` // it has an issuing distribution point, or lacks its delta list, so it may be incomplete
 }
 
 func (l SignedCRL) validate() error {
@@ -134,7 +134,7 @@ type StoreCRL struct {
 	Act  string    `json:"act"` // its ID
 	List SignedCRL `json:"list"`
 
-	Staged int `json:"staged,omitempty" since:"6"` // how many StageCRL commands precede this one
+	Staged int `json:"staged,omitempty"` // how many StageCRL commands precede this one
 }
 
 func (c *StoreCRL) Kind() string               { return "crl.store" }

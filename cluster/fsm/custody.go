@@ -17,9 +17,9 @@ type Custodian struct {
 	Created time.Time `json:"created"`
 	Changed time.Time `json:"changed"` // when the passphrase was
 
-	Cards []CustodianCard `json:"cards,omitempty" since:"4"` // in the order in which they were registered
+	Cards []CustodianCard `json:"cards,omitempty"` // in the order in which they were registered
 
-	Carried map[string]CarriedKey `json:"carried,omitempty" since:"6"` // by ID
+	Carried map[string]CarriedKey `json:"carried,omitempty"` // by ID
 }
 
 // HasPassphrase reports whether the custodian has a key under a passphrase.
@@ -37,10 +37,10 @@ type Split struct {
 	Created    time.Time `json:"created"`
 	By         string    `json:"by"`
 
-	Cards bool     `json:"cards,omitempty" since:"4"` // every custodian needs a smart card: no share of this secret was ever under a passphrase
-	Stray []string `json:"stray,omitempty" since:"4"` // check values of lost cards that have shares in earlier splits of this secret
+	Cards bool     `json:"cards,omitempty"` // every custodian needs a smart card: no share of this secret was ever under a passphrase
+	Stray []string `json:"stray,omitempty"` // check values of lost cards that have shares in earlier splits of this secret
 
-	SealedAs int `json:"sealed_as,omitempty" since:"6"` // the generation that its shares and codes are bound to, if a rejoin has renumbered it
+	SealedAs int `json:"sealed_as,omitempty"` // the generation that its shares and codes are bound to, if a rejoin has renumbered it
 }
 
 // A Share is one custodian's part of a shared code; see Split.
@@ -51,7 +51,7 @@ type Share struct {
 	Sealed  []byte `json:"sealed"` // the share, encrypted with HPKE
 	Check   string `json:"check"`  // hash of the share, which tells a wrong one before it is combined
 
-	Cards []CardShare `json:"cards,omitempty" since:"4"` // instead of Key and Sealed: the share, encrypted for each of the custodian's cards
+	Cards []CardShare `json:"cards,omitempty"` // instead of Key and Sealed: the share, encrypted for each of the custodian's cards
 }
 
 // Holders are the accounts that have a share, in order.

@@ -17,7 +17,7 @@ type Datum struct {
 	Digest      string `json:"digest,omitempty"`      // SHA-256 of the value; empty where Obstacle is not
 	Obstacle    string `json:"obstacle,omitempty"`    // why it cannot travel
 
-	Subject string `json:"subject,omitempty" since:"4"` // of a certificate
+	Subject string `json:"subject,omitempty"` // of a certificate
 }
 
 // Objects are the data objects of a token, or its certificates that belong to no key.
@@ -73,7 +73,7 @@ type ReportData struct {
 	Remove  []string         `json:"remove,omitempty"`
 	Problem string           `json:"problem,omitempty"` // why the token takes no more of them
 
-	Certificates bool `json:"certificates,omitempty" since:"4"` // it is about certificates without a key instead, each by its SHA-256
+	Certificates bool `json:"certificates,omitempty"` // it is about certificates without a key instead, each by its SHA-256
 }
 
 func (c *ReportData) Kind() string               { return "data.report" }

@@ -54,7 +54,7 @@ func TestLongestReportOfData(t *testing.T) {
 	}
 }
 
-// TestReportCertificates: certificates without a key have their own list, and wait for protocol 4.
+// TestReportCertificates: certificates without a key have their own list.
 func TestReportCertificates(t *testing.T) {
 	anchor, left := testInvite(1), testInvite(2)
 	put := &ReportData{Slot: "zones", Certificates: true, Put: map[string]Datum{anchor: testDatum("1"), left: testDatum("")}}
@@ -68,9 +68,6 @@ func TestReportCertificates(t *testing.T) {
 		t.Errorf("remembered as deleted after the token has come back: %+v", gone)
 	}
 	on := SyncPolicy{Mode: Automatic, Certificates: true}
-	if protocol(put) != 4 || protocol(&SetSync{Sync: on}) != 4 {
-		t.Error("older programs would get what they cannot read")
-	}
 	if on.Mode = OnApproval; CheckSync(on) == nil {
 		t.Error("certificates would be copied without release")
 	}

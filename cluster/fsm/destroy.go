@@ -15,10 +15,10 @@ type Destruction struct {
 	Reason string               `json:"reason,omitempty"` // why it is destroyed, for people
 	Nodes  map[string]Destroyed `json:"nodes"`            // the progress on each node that had the key then, or has reported it since
 
-	DeletedOn string    `json:"deleted_on,omitempty" since:"3"` // node on which another program has deleted it, which the others follow; empty: people have ordered it
-	DeletedAt time.Time `json:"deleted_at,omitzero" since:"3"`
+	DeletedOn string    `json:"deleted_on,omitempty"` // node on which another program has deleted it, which the others follow; empty: people have ordered it
+	DeletedAt time.Time `json:"deleted_at,omitzero"`
 
-	EndedBy Ender `json:"ended_by,omitempty" since:"5"` // who has decided it; empty for orders of earlier versions
+	EndedBy Ender `json:"ended_by,omitempty"` // who has decided it; empty for orders of earlier versions
 }
 
 // Destroyed is what a node says about a key that it is to destroy.
@@ -166,8 +166,10 @@ func (c *ReportDestroyed) apply(s *State, m Meta) error {
 	if old, asked := d.Nodes[m.Node]; asked && old.Problem == now.Problem && old.Time.IsZero() == now.Time.IsZero() {
 		return nil
 	}
-	if result == Done && d.Untouched() && s.Protocol() >= ProtocolExpected {
-		s.forgetCertificates(c.Slot, c.Key)
+	if !s.replays(destructionsAnonymous) {
+		if result == Done && d.Untouched() {
+			s.forgetCertificates(c.Slot, c.Key)
+		}
 	}
 	d.Nodes = with(d.Nodes, m.Node, now)
 	s.Destroyed = with(s.Destroyed, d.Name(), d)

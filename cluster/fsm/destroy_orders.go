@@ -59,7 +59,7 @@ func (s *State) destroy(ender Ender, orders ...Destruction) error {
 	}
 
 	slot := orders[0].Slot
-	current := s.Protocol() >= ProtocolExpected
+	current := !s.replays(destructionsAnonymous)
 	all := map[string]Destruction{}
 	ended := map[string]bool{}
 	maps.Copy(all, s.Destroyed)
@@ -114,15 +114,17 @@ func withoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
 func (s *State) makeRoomForOrders(n int, ender Ender) error {
 	limit := maxDestroyed
 	spare := []Destruction(nil) // the orders that may be forgotten
-	if s.Protocol() >= ProtocolExpected && !ender.Confirmed() {
-		limit = withoutReserve(limit)
+	if !s.replays(listsLackReserve) {
+		if !ender.Confirmed() {
+			limit = withoutReserve(limit)
+		}
 	}
 
 	excess := len(s.Destroyed) + n - limit
 	if excess <= 0 {
 		return nil
 	}
-	if s.Protocol() >= ProtocolExpected {
+	if !s.replays(onlyFollowedOrdersPruned) {
 		spare = slices.DeleteFunc(slices.Collect(maps.Values(s.Destroyed)), func(d Destruction) bool { return !s.spareOrder(d) })
 	}
 	if len(spare) < excess {

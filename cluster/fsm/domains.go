@@ -62,8 +62,8 @@ type SealedDomain struct {
 	Code  string `json:"code"`            // the digest of the recovery code at that time
 	Vouch []byte `json:"vouch,omitempty"` // lets that code confirm the domain; only the first domain of a slot may lack it
 
-	Carried *CarriedSeal `json:"carried,omitempty" since:"6"` // the same key for a recovery code that the cluster has forgotten
-	Spare   SpareSeal    `json:"spare,omitzero" since:"6"`
+	Carried *CarriedSeal `json:"carried,omitempty"` // the same key for a recovery code that the cluster has forgotten
+	Spare   SpareSeal    `json:"spare,omitzero"`
 }
 
 // A CarriedSeal is a domain key as a returning node had it. People who have relocked it there may have only that recovery code left.
@@ -93,8 +93,8 @@ type Officer struct {
 	Lock   string `json:"lock"` // the SHA-256 of the lock of the backup key
 	Key    string `json:"key"`  // the key from which the PIN is derived, wrapped for that; in hexadecimal, so that this type is comparable
 
-	SpareLock string `json:"spare_lock,omitempty" since:"6"` // like Lock, for the spare code
-	SpareKey  string `json:"spare_key,omitempty" since:"6"`  // like Key, for the spare code
+	SpareLock string `json:"spare_lock,omitempty"` // like Lock, for the spare code
+	SpareKey  string `json:"spare_key,omitempty"`  // like Key, for the spare code
 }
 
 // Wrapped returns the bytes of Key, or nil if that is malformed.
@@ -323,7 +323,10 @@ func (s *State) protectedCopy(label, fp string) Held {
 			return other
 		}
 	}
-	if s.Protocol() < ProtocolProtections || s.listsKey(label, fp) {
+	if s.replays(protectionsLostInRestore) {
+		return Held{}
+	}
+	if s.listsKey(label, fp) {
 		return Held{}
 	}
 

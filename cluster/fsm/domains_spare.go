@@ -20,8 +20,6 @@ import (
 //     which the next domain key would be wrapped.
 
 const (
-	protocolSpare = 6
-
 	spareCreate = "domain.spare"
 	spareRemove = "domain.remove-spare"
 )

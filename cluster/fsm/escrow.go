@@ -18,7 +18,7 @@ type Escrow struct {
 	Masters map[string]MasterKey `json:"masters,omitempty"` // by fingerprint
 	Keys    map[string]Escrowed  `json:"keys,omitempty"`    // by fingerprint; State.EscrowVerdict says whether a copy can be relied on
 
-	Replacements map[string]Escrowed `json:"replacements,omitempty" since:"4"` // new copies that replace failed ones once they are verified; see listCopy
+	Replacements map[string]Escrowed `json:"replacements,omitempty"` // new copies that replace failed ones once they are verified; see listCopy
 }
 
 // IsZero reports whether there is no escrow.
@@ -33,7 +33,7 @@ type MasterKey struct {
 	Created time.Time `json:"created"`          // set by apply
 	By      string    `json:"by"`
 
-	RSA []byte `json:"rsa,omitempty" since:"4"` // SubjectPublicKeyInfo, where its HSM does not wrap keys by ECDH
+	RSA []byte `json:"rsa,omitempty"` // SubjectPublicKeyInfo, where its HSM does not wrap keys by ECDH
 }
 
 // Transport returns the public key that keys are wrapped for.
@@ -58,14 +58,13 @@ type Escrowed struct {
 	SHA256  string    `json:"sha256"`  // of Wrapped
 	Wrapped []byte    `json:"wrapped"` // the key with its attributes, as node/backups/escrow writes it; opaque here
 
-	Checks map[string]EscrowCheck `json:"checks,omitempty" since:"4"` // by node; set by ReportEscrowed
+	Checks map[string]EscrowCheck `json:"checks,omitempty"` // by node; set by ReportEscrowed
 }
 
 // Limits of escrow.
 const (
 	maxMasters  = 100
 	maxEscrowed = 5000     // the planned size of a slot; every node has them in memory, at 1 to 4 KiB each
-	maxWrapped  = 32 << 10 // before ProtocolMLDSA: a key of RSA 16384 has 10 KiB
 	maxMLDSA    = 60 << 10 // ML-DSA-87 takes 10 KiB for the key and for each certificate, which keys of any type may have
 	pointP521   = 133
 	minRSA      = 384  // bytes of SubjectPublicKeyInfo: more than the modulus of RSA 3072
@@ -115,7 +114,7 @@ type PutEscrowed struct {
 	Key      string   `json:"key"` // fingerprint
 	Escrowed Escrowed `json:"escrowed"`
 
-	Once bool `json:"once,omitempty" since:"7"` // it must not replace a copy: see RequestOnce
+	Once bool `json:"once,omitempty"` // it must not replace a copy: see RequestOnce
 }
 
 func (c *PutEscrowed) Kind() string { return escrowPut }
@@ -161,7 +160,7 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	e.Node = m.Node
 	e.Level = seat.Level
 	e.Time = m.Time
-	if s.Protocol() >= ProtocolVerified {
+	if !s.replays(escrowUnverified) {
 		return s.listCopy(c.Key, e, m)
 	}
 	s.Escrow.Keys = with(s.Escrow.Keys, c.Key, e)
@@ -252,8 +251,10 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if seat.Waits && s.Protocol() >= protocolLasting {
-		return refuse("outside", m.Node, c.Slot)
+	if !s.replays(waitingTokensRecover) {
+		if seat.Waits {
+			return refuse("outside", m.Node, c.Slot)
+		}
 	}
 
 	// For another slot the key comes from elsewhere, so that slot must allow existing keys of its kind. Its own slot may allow new ones
@@ -311,8 +312,10 @@ func (s *State) completeRecoveryPackage(p *Package, m Meta) error {
 		use = stricterUse(use, s.useIn(slot, act.Recovers))
 	}
 
-	if use != "" && s.Protocol() >= protocolAccess {
-		p.Backup.Uses = map[string]string{act.Recovers: use}
+	if !s.replays(recoveryDropsPurpose) {
+		if use != "" {
+			p.Backup.Uses = map[string]string{act.Recovers: use}
+		}
 	}
 	if _, ordered := s.Destruction(p.Slot, act.Recovers); ordered {
 		p.Backup.Destroyed = p.Keys

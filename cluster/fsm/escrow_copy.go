@@ -14,9 +14,6 @@ import (
 //
 // To "list" a copy is to add it to the State. The node that has listed a copy is Escrowed.Node.
 
-// ProtocolVerified is the first Protocol in which copies in escrow are verified.
-const ProtocolVerified = 4
-
 // MaxEscrowResults limits the number of copies in one ReportEscrowed.
 const MaxEscrowResults = 100
 
@@ -111,7 +108,10 @@ func (s *State) CheckReplaceEscrowed(fingerprint string) error {
 // mayList returns which copy an act may add to escrow, by its master escrow key and its fingerprint. Both are empty if the act may add
 // none. The fingerprint is empty if the act has yet to create the key.
 func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
-	if c.Escrow == "" || s.Protocol() < ProtocolVerified || c.Object != "slot/"+c.Slot {
+	if s.replays(escrowUnverified) {
+		return "", ""
+	}
+	if c.Escrow == "" || c.Object != "slot/"+c.Slot {
 		return "", ""
 	}
 	switch keys := c.Keys.Items(); {

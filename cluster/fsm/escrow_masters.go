@@ -16,7 +16,7 @@ type AddMaster struct {
 	Label  string `json:"label"`
 	Public []byte `json:"public"`
 	Active bool   `json:"active,omitempty"`
-	RSA    []byte `json:"rsa,omitempty" since:"4"` // instead of Public
+	RSA    []byte `json:"rsa,omitempty"` // instead of Public
 }
 
 func (c *AddMaster) Kind() string { return escrowMaster }
@@ -119,7 +119,10 @@ func (c *RemoveMaster) rules() rules { return scriptable(ofKey(c.Key), effects{a
 // in earlier backups.
 func (c *RemoveMaster) addedAccess(s *State, m Meta) []access.Change {
 	slot := s.Escrow.Masters[c.Key].Slot
-	if s.Protocol() < protocolLosses || !s.listsKey(slot, c.Key) || s.checkMasterUnused(c.Key) != nil {
+	if s.replays(formerMastersGiveNoAccess) {
+		return nil
+	}
+	if !s.listsKey(slot, c.Key) || s.checkMasterUnused(c.Key) != nil {
 		return nil
 	}
 	ordinary := SetPurpose{Slot: slot, Key: c.Key, Use: kindOfUse(s.heldPurpose(slot, c.Key))}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"strings"
 	"testing"
 )
@@ -217,24 +216,17 @@ func TestMasterByRSA(t *testing.T) {
 	if both.validate() == nil || short.validate() == nil {
 		t.Errorf("with a point as well: %v; RSA 2048: %v", both.validate(), short.validate())
 	}
-
-	older := s.Nodes["node1"]
-	older.Protocol = 3
-	s.Nodes = with(s.Nodes, "node1", older)
-	if err := s.Follows(add); !errors.Is(err, Upgrade) {
-		t.Errorf("with an older node: %v", err)
-	}
 }
 
-// TestLargeEscrowed: a key of any type may have an ML-DSA chain, once no program would refuse its size.
+// TestLargeEscrowed: a key of any type may have an ML-DSA chain.
 func TestLargeEscrowed(t *testing.T) {
-	for size, since := range map[int]int{maxWrapped: 3, maxWrapped + 1: ProtocolMLDSA, maxMLDSA: ProtocolMLDSA, maxMLDSA + 1: ProtocolMLDSA} {
+	for _, size := range []int{maxMLDSA, maxMLDSA + 1} {
 		c := testEscrowed("key-1", "master-1")
 		c.Escrowed.Wrapped = make([]byte, size)
 		sum := sha256.Sum256(c.Escrowed.Wrapped)
 		c.Escrowed.SHA256 = hex.EncodeToString(sum[:])
-		if err := c.validate(); (err == nil) != (size <= maxMLDSA) || protocol(c) != since {
-			t.Errorf("%d bytes: protocol %d, %v", size, protocol(c), err)
+		if err := c.validate(); (err == nil) != (size <= maxMLDSA) {
+			t.Errorf("%d bytes: %v", size, err)
 		}
 	}
 }

@@ -12,9 +12,13 @@ import (
 // Branch applies a command as the leader and the state machine do. It cuts off the audit log, whose array States share, so
 // several States can follow from one. It accepts each loss, because a confirmation does not stop an attacker.
 func (s *State) Branch(node string, actor Actor, cmd Command) (*State, error) {
-	if err := check(actor.validate(), cmd.validate(), s.Follows(cmd)); err != nil {
+	if err := check(actor.validate(), cmd.validate()); err != nil {
 		return s, err
 	}
+	if err := s.Follows(cmd); err != nil && !s.NeedsUpgrade() { // the search also explores the rules of old logs
+		return s, err
+	}
+
 	from := *s
 	from.Audit = nil
 	m := Meta{Time: s.Clock().Add(time.Second), Node: node, Actor: actor}

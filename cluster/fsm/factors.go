@@ -43,7 +43,7 @@ type ClientCertificate struct {
 	Name        string    `json:"name"` // for people
 	Created     time.Time `json:"created"`
 
-	By string `json:"by,omitempty" since:"3"` // who added it; empty: before that was recorded
+	By string `json:"by,omitempty"` // who added it; empty: before that was recorded
 }
 
 // Kinds of factors.
@@ -250,7 +250,7 @@ func (c *AddCertificate) apply(s *State, m Meta) error {
 	}
 	cert := c.Certificate
 	cert.Created, cert.By = m.Time, ""
-	if s.Protocol() >= protocolGuards {
+	if !s.replays(credentialsLackAuthor) {
 		cert.By = m.Actor.String()
 	}
 	a.Certificates = append(slices.Clip(a.Certificates), cert)

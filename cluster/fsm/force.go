@@ -27,7 +27,7 @@ type Left struct {
 	Keys  []string `json:"keys"`  // hashes of its current and earlier identity keys; see KeyHash
 	Alone int      `json:"alone"` // how many keys were on nodes left behind only, this one among them
 
-	Serial string `json:"serial,omitempty" since:"7"` // of its admin token
+	Serial string `json:"serial,omitempty"` // of its admin token
 }
 
 // LeftBehind finds when the node with an identity key was left behind. A node that has joined anew is not.
@@ -124,7 +124,7 @@ func (s *State) leaving(nodes []string) []Left {
 	for _, name := range nodes {
 		n := s.Nodes[name]
 		l := Left{Node: name, Keys: []string{n.Key}, Alone: alone[name]}
-		if s.Protocol() >= protocolFormerThefts {
+		if !s.replays(formerTokensNotStolen) {
 			l.Serial = n.Serial
 		}
 		for _, p := range n.Past {

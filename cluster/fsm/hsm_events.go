@@ -5,9 +5,6 @@ import "slices"
 // This file names the audit entries about what happens to an HSM without an order. A node observes its tokens and modules, and sends
 // notes. The entries about keys follow from its reports instead: see keys_lost.go.
 
-// ProtocolHSMEvents is the first protocol that records such events.
-const ProtocolHSMEvents = 7
-
 // AlertHSM marks the entry with which an event begins.
 const AlertHSM = "hsm"
 

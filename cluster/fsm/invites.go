@@ -124,8 +124,13 @@ func (c *AdmitNode) apply(s *State, m Meta) error {
 		if old.Key != n.Key {
 			return refuse("node-exists", n.Name)
 		}
-		if n = n.keeping(old); old.Status == Connected && s.Protocol() >= protocolReusedNames {
+		switch {
+		case s.replays(admissionOverwritesNode):
+			n = n.keeping(old)
+		case old.Status == Connected:
 			n = old // any member can repeat this, and only the node itself says where it is: see SetNode
+		default:
+			n = n.keeping(old)
 		}
 	} else if n = n.keeping(Node{Status: Initializing, Joined: m.Time}); len(s.Nodes) >= maxNodes {
 		return refuse("nodes-full", len(s.Nodes))

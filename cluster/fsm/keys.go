@@ -15,43 +15,43 @@ type Inventory struct {
 	Reported time.Time       `json:"reported,omitzero"` // when the node last said that this is all; zero: never
 	Loose    int             `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
 
-	Incomplete bool `json:"listing_incomplete,omitempty" since:"7"` // the module's searches leave out objects, so the token may have more keys
+	Incomplete bool `json:"listing_incomplete,omitempty"` // the module's searches leave out objects, so the token may have more keys
 
-	Revision uint64 `json:"revision,omitempty" since:"7"` // the highest ReportKeys.Revision so far
+	Revision uint64 `json:"revision,omitempty"` // the highest ReportKeys.Revision so far
 
 	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here
 	Released map[string]time.Time `json:"released,omitempty"` // by fingerprint: keys that are not here and may come, by a person's word
 
-	Data        map[string]Datum     `json:"data,omitempty" since:"2"`         // public data objects, by the hash of their names; only where they travel
-	DataGone    map[string]GoneDatum `json:"data_gone,omitempty" since:"2"`    // those that were here, and were removed here
-	DataProblem string               `json:"data_problem,omitempty" since:"2"` // why no more of them can come here
+	Data        map[string]Datum     `json:"data,omitempty"`         // public data objects, by the hash of their names; only where they travel
+	DataGone    map[string]GoneDatum `json:"data_gone,omitempty"`    // those that were here, and were removed here
+	DataProblem string               `json:"data_problem,omitempty"` // why no more of them can come here
 
-	Keyless Objects `json:"keyless,omitzero" since:"4"` // certificates that belong to no key, by their SHA-256
+	Keyless Objects `json:"keyless,omitzero"` // certificates that belong to no key, by their SHA-256
 
-	Orders map[string]CertificateOrder `json:"orders,omitempty" since:"4"` // by SHA-256: certificates that the node has yet to store or remove
+	Orders map[string]CertificateOrder `json:"orders,omitempty"` // by SHA-256: certificates that the node has yet to store or remove
 
-	Freezing map[string]uint64 `json:"freezing,omitempty" since:"5"` // by fingerprint: indexes of orders to make a key pair unmodifiable
+	Freezing map[string]uint64 `json:"freezing,omitempty"` // by fingerprint: indexes of orders to make a key pair unmodifiable
 
 	Attributes map[string]PendingChange `json:"attribute_orders,omitempty" since:"8"` // by fingerprint: keys that the node has yet to change
 
-	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
+	Bared map[string]time.Time `json:"certs_deleted,omitempty"` // by fingerprint: when the others follow a program's deletion of a key's certificates
 
-	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future
+	Baring map[string]Pending `json:"certs_pending,omitempty"` // those of Bared that are not confirmed yet; their time there is in the far future
 
-	Ending map[string]time.Time `json:"ending,omitempty" since:"5"` // by fingerprint: last copies that a person is removing, and until when
+	Ending map[string]time.Time `json:"ending,omitempty"` // by fingerprint: last copies that a person is removing, and until when
 
-	Removing map[string]string `json:"removing,omitempty" since:"6"` // by fingerprint: IDs of acts that remove the key; see loss_removals.go
+	Removing map[string]string `json:"removing,omitempty"` // by fingerprint: IDs of acts that remove the key; see loss_removals.go
 
-	RemovingAlike map[string]string `json:"removing_alike,omitempty" since:"7"` // likewise, for acts on a token that may be this one; see expectRemoval
+	RemovingAlike map[string]string `json:"removing_alike,omitempty"` // likewise, for acts on a token that may be this one; see expectRemoval
 
-	Kept map[string]bool `json:"kept,omitempty" since:"5"` // by fingerprint: keys that were to stay, and that the node has not reported since; see keepCopies
+	Kept map[string]bool `json:"kept,omitempty"` // by fingerprint: keys that were to stay, and that the node has not reported since; see keepCopies
 
-	Unlogged map[string]bool   `json:"unlogged,omitempty" since:"7"` // by fingerprint: keys that are gone without an order, and not yet in the audit log
-	Lost     map[string]uint64 `json:"lost,omitempty" since:"7"`     // by fingerprint: the audit entries of such keys; see keys_lost.go
+	Unlogged map[string]bool   `json:"unlogged,omitempty"` // by fingerprint: keys that are gone without an order, and not yet in the audit log
+	Lost     map[string]uint64 `json:"lost,omitempty"`     // by fingerprint: the audit entries of such keys; see keys_lost.go
 
-	Losing bool `json:"losing,omitempty" since:"7"` // a mass deletion has raised an alert, and the node has not said yet that no more keys follow
+	Losing bool `json:"losing,omitempty"` // a mass deletion has raised an alert, and the node has not said yet that no more keys follow
 
-	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
+	Left string `json:"left,omitempty"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
 
 	compact cow.Map[compactKey] // instead of Keys; see keys_list.go
 }
@@ -65,14 +65,14 @@ type Gone struct {
 	Key Held      `json:"key"` // as it was
 	At  time.Time `json:"at"`  // when the node has reported that
 
-	Due  time.Time `json:"due,omitzero" since:"3"`   // another program has deleted it, and from then on the other nodes follow; zero: they do not
-	Loss bool      `json:"loss,omitempty" since:"3"` // it went with most keys of the token, so they follow only once a person says so
+	Due  time.Time `json:"due,omitzero"`   // another program has deleted it, and from then on the other nodes follow; zero: they do not
+	Loss bool      `json:"loss,omitempty"` // it went with most keys of the token, so they follow only once a person says so
 
-	Postponed bool `json:"postponed,omitempty" since:"4"` // the node did not confirm it at Due, so they follow only once a person says so
+	Postponed bool `json:"postponed,omitempty"` // the node did not confirm it at Due, so they follow only once a person says so
 
-	Confirmed bool `json:"confirmed,omitempty" since:"5"` // a person has removed it, and knew that it was the last copy
+	Confirmed bool `json:"confirmed,omitempty"` // a person has removed it, and knew that it was the last copy
 
-	Wiped bool `json:"wiped,omitempty" since:"7"` // it went with the whole content of the token; see keys_wiped.go
+	Wiped bool `json:"wiped,omitempty"` // it went with the whole content of the token; see keys_wiped.go
 }
 
 // Held is one key that a node holds.
@@ -84,34 +84,31 @@ type Held struct {
 	Label        string    `json:"label"` // CKA_LABEL; shortened if it is too long
 	Extractable  bool      `json:"extractable,omitempty"`
 	Sensitive    bool      `json:"sensitive,omitempty"`
-	Obstacle     string    `json:"obstacle,omitempty"`         // code of why it cannot be copied, with a value (node/coverage/obstacles.go); empty if it can
-	Certificates int       `json:"certificates,omitempty"`     // the number of certificates with the same CKA_ID
-	Certs        Certs     `json:"certs,omitempty"`            // identifies those certificates
-	Traits       string    `json:"traits,omitempty" since:"2"` // its other attributes, in the form in which nodes compare them; see node/coverage/twins.go
-	Since        time.Time `json:"since"`                      // when the node first reported it
+	Obstacle     string    `json:"obstacle,omitempty"`     // code of why it cannot be copied, with a value (node/coverage/obstacles.go); empty if it can
+	Certificates int       `json:"certificates,omitempty"` // the number of certificates with the same CKA_ID
+	Certs        Certs     `json:"certs,omitempty"`        // identifies those certificates
+	Traits       string    `json:"traits,omitempty"`       // its other attributes, in the form in which nodes compare them; see node/coverage/twins.go
+	Since        time.Time `json:"since"`                  // when the node first reported it
 
 	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here; oldest first since protocol 3
 	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs or Entry changed last
 
-	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see keys_entries_legacy.go
-	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when they were last changed; zero if never
+	Stored      string    `json:"stored,omitempty"`      // digest of its names, public key object and certificates; see keys_entries_legacy.go
+	StoredSince time.Time `json:"stored_since,omitzero"` // when they were last changed; zero if never
 
-	Use string `json:"use,omitempty" since:"3"` // its purpose: UseCA or UseOCSP; empty for other keys
+	Use string `json:"use,omitempty"` // its purpose: UseCA or UseOCSP; empty for other keys
 
-	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see keys_entries.go
-	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied
-	Astray Certs             `json:"astray,omitempty" since:"4"` // certificates of the key with an ID that no key has
+	Entry  reconcile.Encoded `json:"entry,omitzero"`   // its names and objects, each with a version; see keys_entries.go
+	Extra  int               `json:"extra,omitempty"`  // further objects of the same key on the token, under other names; they are not copied
+	Astray Certs             `json:"astray,omitempty"` // certificates of the key with an ID that no key has
 
-	Summaries   List[CertificateSummary] `json:"certificate_summaries,omitzero" since:"5"` // of the certificates with its ID; empty if not reported yet
-	FromClients Certs                    `json:"certs_from_clients,omitempty" since:"5"`   // certificates that PKCS#11 clients have stored after its first one
+	Summaries   List[CertificateSummary] `json:"certificate_summaries,omitzero"` // of the certificates with its ID; empty if not reported yet
+	FromClients Certs                    `json:"certs_from_clients,omitempty"`   // certificates that PKCS#11 clients have stored after its first one
 
-	Protected      bool      `json:"protected,omitempty" since:"5"`      // it is a sensitive private key that only trusted keys may wrap
-	Born           bool      `json:"born_protected,omitempty" since:"5"` // Keyferry has created it like that
-	ProtectedSince time.Time `json:"protected_since,omitzero" since:"5"`
+	Protected      bool      `json:"protected,omitempty"`      // it is a sensitive private key that only trusted keys may wrap
+	Born           bool      `json:"born_protected,omitempty"` // Keyferry has created it like that
+	ProtectedSince time.Time `json:"protected_since,omitzero"`
 }
-
-// ProtocolMLDSA is the first protocol of programs that identify ML-DSA keys and read packages with them.
-const ProtocolMLDSA = 4
 
 // Classes of keys.
 const (
@@ -162,25 +159,22 @@ type ReportKeys struct {
 	Complete bool     `json:"complete"`         // with this, the inventory is what the token holds now
 	Loose    int      `json:"loose"`            // counts only when Complete
 
-	Deleted []string `json:"deleted,omitempty" since:"3"` // of Remove: keys that another program has surely deleted; of Put: those of which it has deleted all certificates
+	Deleted []string `json:"deleted,omitempty"` // of Remove: keys that another program has surely deleted; of Put: those of which it has deleted all certificates
 
-	Identified []string `json:"identified,omitempty" since:"4"` // of Remove: keys that were listed by their names, and are still there under their own fingerprints
+	Identified []string `json:"identified,omitempty"` // of Remove: keys that were listed by their names, and are still there under their own fingerprints
 
-	Survived []string `json:"survived,omitempty" since:"6"` // IDs of ended acts in Inventory.UnsettledRemovals whose key is still there
+	Survived []string `json:"survived,omitempty"` // IDs of ended acts in Inventory.UnsettledRemovals whose key is still there
 
-	Wiped    []string `json:"wiped,omitempty" since:"7"`     // of Remove: keys that went with the whole content of the token
-	OfDevice []string `json:"of_device,omitempty" since:"7"` // of Remove: keys of the device itself, which earlier programs have listed
+	Wiped    []string `json:"wiped,omitempty"`     // of Remove: keys that went with the whole content of the token
+	OfDevice []string `json:"of_device,omitempty"` // of Remove: keys of the device itself, which earlier programs have listed
 
-	ListingIncomplete bool `json:"listing_incomplete,omitempty" since:"7"` // see Inventory.Incomplete; counts only when Complete
+	ListingIncomplete bool `json:"listing_incomplete,omitempty"` // see Inventory.Incomplete; counts only when Complete
 
-	LogLosses bool `json:"log_losses,omitempty" since:"7"` // the token has stopped losing keys, so Inventory.Unlogged gets its audit entry
+	LogLosses bool `json:"log_losses,omitempty"` // the token has stopped losing keys, so Inventory.Unlogged gets its audit entry
 
 	// Revision rises with the changes that an old copy of the token would undo. A node that later has a lower one was returned to a snapshot.
-	Revision uint64 `json:"revision,omitempty" since:"7"`
+	Revision uint64 `json:"revision,omitempty"`
 }
-
-// ProtocolRevisions is the first protocol in which reports of keys have a revision.
-const ProtocolRevisions = 7
 
 // loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
 func (c *ReportKeys) loses(h Held) bool {
@@ -212,68 +206,32 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	if _, _, err := s.seat(c.Slot, m.Node); err != nil {
 		return err
 	}
-	held, purposes := s.Keys[c.Slot][m.Node], map[string]string{}
+
+	held := s.Keys[c.Slot][m.Node]
+	var purposes map[string]string
 	if len(c.Put)+len(c.Remove) > 0 {
-		listed := held.List()
-		removed := map[string]bool{}
-		put := make([]Held, 0, len(c.Put))
-		for _, fp := range c.Remove {
-			_, ordered := s.Destruction(c.Slot, fp)
-			held.cancelDeletion(fp)
-			if old, was := listed.Lookup(fp); was && !removed[fp] && !ordered && c.loses(old) {
-				confirmed := s.takeRemoval(&held, fp, m.Time)
-				byPerson := confirmed || held.Removing[fp] != ""
-				held.miss(Gone{Key: old, At: m.Time, Confirmed: confirmed, Wiped: !byPerson && slices.Contains(c.Wiped, fp)})
-			}
-			removed[fp] = true
-		}
-		for _, h := range c.Put {
-			old, was := listed.Lookup(h.Fingerprint)
-			if h.outdated(old) {
-				continue
-			}
-			if h.Since = m.Time; was {
-				h.Since = old.Since
-			}
-			if h.Use = s.purposeAfterReport(c.Slot, h, old); h.Use != "" && s.Protocol() >= ProtocolPurposes {
-				purposes[h.Fingerprint] = h.Use
-			}
-			h = s.withProtection(c.Slot, h, old, m.Time)
-			h.changed(old, m.Time)
-			h.FromClients = held.fromClients(h, old)
-			if h.Entry.IsZero() {
-				s.recordEntryChange(c.Slot, &h, old, m.Time)
-			} else {
-				s.versionEntry(c.Slot, &h, old, m.Time)
-			}
-			if listed.plain != nil || listed.Len() == 0 { // a compact list shares more than that
-				h = s.shared(c.Slot, h)
-			}
-			put = append(put, h)
-			held.arrived(h.Fingerprint)
-			if h.Certs != "" {
-				held.cancelDeletion(h.Fingerprint)
-			}
-			if !was {
-				s.handleNewKey(c.Slot, h.Fingerprint, m)
-			}
-			s.turnsUp(c.Slot, h.Fingerprint, m.Node)
-		}
-		held.setList(listed.with(c.Remove, put, s.Keys[c.Slot]))
+		s.noteRemoved(c, &held, m)
+		put := s.notePut(c, &held, m)
+		purposes = s.reportedPurposes(put)
+		held.setList(held.List().with(c.Remove, put, s.Keys[c.Slot]))
 		if n := held.List().Len(); n > maxKeys {
 			return refuse("keys-full", c.Slot, m.Node, n, maxKeys)
 		}
+
 		s.recordDeletions(c, &held, m)
 		s.trackLosses(c, s.Keys[c.Slot][m.Node], &held, m)
 		held.forgetKept(c)
 	}
+
 	held.settleRemovals(c)
 	s.dropSurvivors(c, s.Keys[c.Slot][m.Node], &held)
 	held.Revision = max(held.Revision, c.Revision)
 	if c.Complete {
-		held.Reported, held.Loose = m.Time, c.Loose
+		held.Reported = m.Time
+		held.Loose = c.Loose
 		held.Incomplete = c.ListingIncomplete
 	}
+
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, held))
 	if len(c.Put)+len(c.Remove) > 0 {
 		s.setPurposes(c.Slot, purposes)
@@ -284,6 +242,85 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		s.logLosses(c.Slot, m)
 	}
 	return nil
+}
+
+// noteRemoved remembers the keys that a report removes. They stay in the list of held.
+func (s *State) noteRemoved(c *ReportKeys, held *Inventory, m Meta) {
+	listed := held.List()
+	removed := map[string]bool{}
+	for _, fp := range c.Remove {
+		_, ordered := s.Destruction(c.Slot, fp)
+		held.cancelDeletion(fp)
+		if old, was := listed.Lookup(fp); was && !removed[fp] && !ordered && c.loses(old) {
+			confirmed := s.takeRemoval(held, fp, m.Time)
+			byPerson := confirmed || held.Removing[fp] != ""
+			held.miss(Gone{Key: old, At: m.Time, Confirmed: confirmed, Wiped: !byPerson && slices.Contains(c.Wiped, fp)})
+		}
+		removed[fp] = true
+	}
+}
+
+// notePut ends what has waited for the keys that a report adds or changes, and returns them as they are to be listed.
+func (s *State) notePut(c *ReportKeys, held *Inventory, m Meta) []Held {
+	listed := held.List()
+	put := make([]Held, 0, len(c.Put))
+	for _, h := range c.Put {
+		old, was := listed.Lookup(h.Fingerprint)
+		if h.outdated(old) {
+			continue
+		}
+
+		h = s.completeKey(c.Slot, held, h, m)
+		put = append(put, h)
+		held.arrived(h.Fingerprint)
+		if h.Certs != "" {
+			held.cancelDeletion(h.Fingerprint)
+		}
+		if !was {
+			s.handleNewKey(c.Slot, h.Fingerprint, m)
+		}
+		s.turnsUp(c.Slot, h.Fingerprint, m.Node)
+	}
+	return put
+}
+
+// completeKey returns a reported key with the fields that apply maintains.
+func (s *State) completeKey(slot string, held *Inventory, h Held, m Meta) Held {
+	old, was := held.List().Lookup(h.Fingerprint)
+	h.Since = m.Time
+	if was {
+		h.Since = old.Since
+	}
+
+	h.Use = s.purposeAfterReport(slot, h, old)
+	h = s.withProtection(slot, h, old, m.Time)
+	h.changed(old, m.Time)
+	h.FromClients = held.fromClients(h, old)
+
+	if h.Entry.IsZero() {
+		s.recordEntryChange(slot, &h, old, m.Time)
+	} else {
+		s.versionEntry(slot, &h, old, m.Time)
+	}
+	if listed := held.List(); listed.plain != nil || listed.Len() == 0 { // a compact list shares more than that
+		h = s.shared(slot, h)
+	}
+	return h
+}
+
+// reportedPurposes returns the purposes of reported keys that all their copies get, by fingerprint.
+func (s *State) reportedPurposes(put []Held) map[string]string {
+	if s.replays(reportsSetPurposes) {
+		return nil
+	}
+
+	purposes := map[string]string{}
+	for _, h := range put {
+		if h.Use != "" {
+			purposes[h.Fingerprint] = h.Use
+		}
+	}
+	return purposes
 }
 
 // shared is h with the same text in memory as on a node that holds the same: of a hundred nodes, one copy is kept.

@@ -19,7 +19,7 @@ type Acceptance struct {
 	By     string    `json:"by"`
 	Reason string    `json:"reason"` // why it stays, for people
 
-	Backup BackupState `json:"backup,omitempty" since:"6"` // what was accepted; empty if an earlier version has recorded it
+	Backup BackupState `json:"backup,omitempty"` // what was accepted; empty if an earlier version has recorded it
 }
 
 // A BackupState says what the stored backups have of a key.
@@ -45,7 +45,10 @@ func (a Acceptance) Covers(now BackupState) bool {
 // that the key still has, so that a later loss of that backup is reported.
 func (s *State) completeAcceptances(slot string) {
 	for name, a := range s.Accepted {
-		if a.Slot != slot || a.Backup != "" || s.Protocol() < protocolRecheck {
+		if s.replays(confirmationsLast) {
+			continue
+		}
+		if a.Slot != slot || a.Backup != "" {
 			continue
 		}
 		if b := s.newestBackupOf(slot, a.Key); b.File != "" {
@@ -77,8 +80,8 @@ type AcceptKey struct {
 	Label  string `json:"label"` // as its author saw it
 	Reason string `json:"reason"`
 
-	NoBackup bool        `json:"no_backup,omitempty" since:"4"` // no stored backup restores it
-	Backup   BackupState `json:"backup,omitempty" since:"6"`
+	NoBackup bool        `json:"no_backup,omitempty"` // no stored backup restores it
+	Backup   BackupState `json:"backup,omitempty"`
 }
 
 func (c *AcceptKey) Kind() string { return "key.accept" }

@@ -23,8 +23,8 @@ type CertificateRecord struct {
 	Time    time.Time `json:"time,omitzero"`
 	By      string    `json:"by,omitempty"`
 
-	Label     []byte `json:"label,omitempty" since:"5"`     // of a removed certificate: its CKA_LABEL, by which Java names the key
-	Evictable bool   `json:"evictable,omitempty" since:"5"` // of a removed certificate: a client had stored it
+	Label     []byte `json:"label,omitempty"`     // of a removed certificate: its CKA_LABEL, by which Java names the key
+	Evictable bool   `json:"evictable,omitempty"` // of a removed certificate: a client had stored it
 }
 
 // Kinds of records.
@@ -40,12 +40,6 @@ const (
 	KeptFalseIssuer = "false-issuer" // a certificate that an import has removed, because it only had the name of an issuer of the key
 )
 
-// ProtocolFalseIssuers is the first protocol with KeptFalseIssuer.
-const ProtocolFalseIssuers = 7
-
-// ProtocolLatest is the first protocol with KeptLatest.
-const ProtocolLatest = 6
-
 // keptPerKey limits the records of each kind that a key has.
 var keptPerKey = map[string]int{KeptEarlier: 10, KeptIssued: 20, KeptRequest: 1, KeptPurpose: 1, KeptCurrent: 1, KeptLatest: 1, KeptFalseIssuer: 10}
 
@@ -55,9 +49,6 @@ const (
 	MaxKeptChain = 10
 	maxKept      = 20_000
 	maxKeptTotal = 32 << 20
-
-	// ProtocolRecords is the first protocol with such records, and with the approvals for a change of purpose.
-	ProtocolRecords = 4
 )
 
 // size returns the bytes of a record that count toward the limits.

@@ -13,9 +13,6 @@ import (
 // have limits of their own, so they never displace the records of people's actions. Only certificates that a client has stored itself are
 // ever evicted. If there is no room for any other certificate, the client is refused.
 
-// ProtocolRemoved is the first protocol with KeptRemoved records in the state.
-const ProtocolRemoved = 5
-
 // A RemovedCertificate is what is kept of a certificate that a client takes from a key.
 type RemovedCertificate struct {
 	DER   [][]byte `json:"der"` // the certificate and its issuers

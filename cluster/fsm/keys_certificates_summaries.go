@@ -4,12 +4,6 @@ import "time"
 
 // Nodes report the main fields of each key's certificates, so that expiry and revocation are known while the slot is closed.
 
-// ProtocolSummaries is the first protocol in which nodes report what the certificates of their keys say.
-const ProtocolSummaries = 5
-
-// ProtocolKeyIDs is the first protocol in which those reports have key identifiers.
-const ProtocolKeyIDs = 7
-
 // Limits of the summaries in one Held. A key has one certificate, or two during a renewal.
 const (
 	MaxSummaries = 4
@@ -31,10 +25,10 @@ type CertificateSummary struct {
 	Foreign    bool      `json:"of_another_key,omitempty"` // it has the ID of the key, but certifies another one
 	Unreadable bool      `json:"unreadable,omitempty"`     // only its SHA-256 is known
 
-	KeyID     string `json:"key_id_digest,omitempty" since:"7"`    // of the key identifier of a CA, which its lists must name
-	Authority string `json:"authority_digest,omitempty" since:"7"` // of the key identifier of its issuer
+	KeyID     string `json:"key_id_digest,omitempty"`    // of the key identifier of a CA, which its lists must name
+	Authority string `json:"authority_digest,omitempty"` // of the key identifier of its issuer
 
-	Placeholder bool `json:"placeholder,omitempty" since:"7"` // it only lets programs such as Java find the key
+	Placeholder bool `json:"placeholder,omitempty"` // it only lets programs such as Java find the key
 }
 
 // use returns the purpose that the certificate states for the key, in the form of Held.Use.

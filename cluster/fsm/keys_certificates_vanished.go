@@ -10,9 +10,6 @@ import (
 // A key that has had a certificate is expected to have one. This file records the keys that have lost their last certificate
 // (State.Uncertified), until they have one again or a person confirms the loss.
 
-// protocolUncertified is the first protocol with State.Uncertified.
-const protocolUncertified = 6
-
 // lossConfirmed is the Cause in State.Uncertified after a person's decision. The record stays, because a node that is offline
 // reports the same removal later.
 const lossConfirmed = "confirmed"
@@ -58,7 +55,10 @@ func (s *State) hasCertificate(slot, fp string) bool {
 
 // trackCertificates records the keys that a command has left without a certificate, and forgets those that have one again or are gone.
 func (s *State) trackCertificates(before *State, cmd Command, m Meta) {
-	if before.Protocol() < protocolUncertified || cow.Same(before.Keys, s.Keys) {
+	if before.replays(lostCertificatesUnrecorded) {
+		return
+	}
+	if cow.Same(before.Keys, s.Keys) {
 		return
 	}
 

@@ -24,7 +24,7 @@ type ConfirmLoss struct {
 	Keys   []string `json:"keys"` // fingerprints
 	Reason string   `json:"reason"`
 
-	Certificates bool `json:"certificates,omitempty" since:"6"` // only their certificates have vanished, and the keys stay
+	Certificates bool `json:"certificates,omitempty"` // only their certificates have vanished, and the keys stay
 }
 
 func (c *ConfirmLoss) Kind() string { return keysConfirmLoss }

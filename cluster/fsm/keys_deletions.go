@@ -27,7 +27,7 @@ const (
 	massLossKeys   = 3
 	massLossWindow = 10 * time.Minute
 
-	// maxFollowed limits the finished orders that are kept for followed deletions before ProtocolExpected.
+	// maxFollowed limits the finished orders that are kept for followed deletions under onlyFollowedOrdersPruned.
 	maxFollowed = 200
 
 	actDeleted   = "key.deleted" // by another program
@@ -123,7 +123,7 @@ func (s *State) recordDeletions(c *ReportKeys, held *Inventory, m Meta) {
 			}
 		}
 
-		held.Losing = s.Protocol() >= ProtocolHSMEvents
+		held.Losing = !s.replays(lostKeysUnlogged)
 		s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Scope: NewScope(nil, keys...), Alert: alert,
 			Detail: clipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s",
 				m.Node, what), maxText-10)})
@@ -171,7 +171,7 @@ func (i *Inventory) cancelDeletion(fp string) {
 // keepCopies notes a decision that keys stay. A closed token may have lost one of them before the decision, and its node finds that out
 // only later. So no deletion of such a key is followed until the node has seen the key on its token again.
 func (s *State) keepCopies(slot string, keys ...string) {
-	if s.Protocol() < ProtocolExpected {
+	if s.replays(keptKeysUnmarked) {
 		return
 	}
 
@@ -255,7 +255,10 @@ func (s *State) handleNewKey(slot, fp string, m Meta) {
 
 	// Nothing is sent to a token before its first report. So a key in that report came with the token, even if a package with the key was
 	// addressed to the node.
-	brought := s.Keys[slot][m.Node].Reported.IsZero() && s.Protocol() >= protocolLasting
+	brought := s.Keys[slot][m.Node].Reported.IsZero()
+	if s.replays(firstReportsMayBeCopies) {
+		brought = false
+	}
 	if (!followed && len(pending) == 0) || (!brought && s.Trips(slot, []string{fp}, m.Time).To(m.Node, fp, time.Time{}).Package != "") {
 		return
 	}

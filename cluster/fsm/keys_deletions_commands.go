@@ -17,7 +17,7 @@ type FollowDeletion struct {
 	Key     string `json:"key"`               // fingerprint
 	Problem string `json:"problem,omitempty"` // why that is no longer certain; the key then stays on the other nodes
 
-	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
+	Missed string `json:"missed,omitempty"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
 }
 
 func (c *FollowDeletion) Kind() string { return keyFollow }
@@ -73,7 +73,7 @@ func (s *State) followDeletion(slot, fp, deletedOn string, m Meta) error {
 		}
 	}
 
-	if s.Protocol() < ProtocolExpected {
+	if s.replays(onlyFollowedOrdersPruned) {
 		s.forgetFollowed()
 	}
 	if err := s.destroy(EndedByDeletion, d); err != nil {

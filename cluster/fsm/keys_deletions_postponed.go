@@ -8,9 +8,6 @@ import (
 // The node where a key or its certificates were deleted must confirm the deletion when the delay ends (keys_deletions.go). If it cannot,
 // the deletion is postponed: the other nodes keep their copies until a person decides, however soon the node is back.
 
-// protocolPostponed is the first protocol in which deletions are postponed, and deleted certificates wait for confirmation.
-const protocolPostponed = 4
-
 // unconfirmed is the value in Inventory.Bared until the deletion is confirmed, so that no node follows by its clock alone.
 var unconfirmed = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
@@ -38,7 +35,7 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 
 // markCertsDeleted records that a program has deleted all certificates of a key.
 func (i *Inventory) markCertsDeleted(fp string, due time.Time, protocol int) {
-	if protocol >= protocolPostponed {
+	if !certificateDeletionsUnconfirmed.appliesIn(protocol) {
 		i.Baring = with(i.Baring, fp, Pending{Due: due})
 		due = unconfirmed
 	}

@@ -60,7 +60,7 @@ func TestPostponedDeletion(t *testing.T) {
 // TestBaredBefore: before protocol 4, deleted certificates are recorded as older programs record them.
 func TestBaredBefore(t *testing.T) {
 	var inv Inventory
-	inv.markCertsDeleted("ksk", epoch, protocolPostponed-1)
+	inv.markCertsDeleted("ksk", epoch, lastOf(certificateDeletionsUnconfirmed))
 	if !inv.Bared["ksk"].Equal(epoch) || inv.Baring != nil {
 		t.Errorf("%+v", inv)
 	}

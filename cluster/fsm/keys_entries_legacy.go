@@ -44,15 +44,8 @@ func (h Held) Touched() time.Time {
 	return h.CertsSince
 }
 
-// protocolStored is the first protocol in which the names of keys are synchronized.
-const protocolStored = 3
-
-// LastReport returns the time of the last report on a slot, for Package.Listed. It is zero in earlier protocols.
+// LastReport returns the time of the last report on a slot, for Package.Listed.
 func (s *State) LastReport(slot string, keys []string) (last time.Time) {
-	if s.Protocol() < protocolStored {
-		return last
-	}
-
 	for _, inv := range s.Keys[slot] {
 		if inv.Reported.After(last) {
 			last = inv.Reported

@@ -23,9 +23,6 @@ const (
 	// ActExport is the act that wraps a key for the recipient of an open export.
 	ActExport = "key.export"
 
-	// ProtocolExports is the first protocol in which keys can be exported.
-	ProtocolExports = 7
-
 	// MaxExportPeriod is the longest time for which an export can be opened.
 	MaxExportPeriod = 7 * 24 * time.Hour
 )

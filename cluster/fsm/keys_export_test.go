@@ -220,19 +220,6 @@ func TestOpeningIsValidated(t *testing.T) {
 	}
 }
 
-func TestExportNeedsEveryNodeUpgraded(t *testing.T) {
-	s := exportBase(t)
-	old := s.Nodes["node3"]
-	old.Protocol = ProtocolExports - 1
-	s.Nodes = with(s.Nodes, "node3", old)
-
-	spared := exporting("ca", "root")
-	s.Spare(spared)
-	for _, cmd := range []Command{opensRoot.cmd, spared, &CloseExport{Slot: "ca"}, &SetPolicy{Act: exportOpen, Needs: 1, Role: Auditor}} {
-		wantCode(t, s.Follows(cmd), Upgrade)
-	}
-}
-
 func TestExportStaysOnRecord(t *testing.T) {
 	begun := func() *State { return play(t, exportBase(t), opensRoot, exportsRoot) }
 	for _, result := range []string{Failed, Refused} {

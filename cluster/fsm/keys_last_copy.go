@@ -8,17 +8,16 @@ import (
 
 // This file notes that a person removes the last copy of a key, so that the key does not count as vanished.
 
-// protocolOwnRemovals is the first protocol in which the removal of a last copy does not explain the later loss of a copy that was out of
-// reach at that time, such as one on an offline node.
-const protocolOwnRemovals = 7
-
 // removalLife limits how long after a person's act the removal of a last copy counts as that person's decision. For the
 // exception, see takeRemoval.
 const removalLife = 10 * time.Minute
 
 // removalCovers reports whether a person who has removed a key on a node has also decided about the copy that v has lost.
 func (s *State) removalCovers(node string, v Vanished) bool {
-	return s.Protocol() < protocolOwnRemovals || node == v.Node || slices.Contains(s.Slots[v.Slot].changesWith(node), v.Node)
+	if s.replays(removalsCoverAllCopies) {
+		return true
+	}
+	return node == v.Node || slices.Contains(s.Slots[v.Slot].changesWith(node), v.Node)
 }
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
@@ -35,8 +34,10 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 	alike := s.Slots[c.Slot].Lookalikes()[m.Node]
 	for _, node := range sorted(s.Keys[c.Slot]) {
 		inv := s.Keys[c.Slot][node]
-		if slices.Contains(alike, node) && inv.List().Has(fp) && s.Protocol() >= ProtocolLookalikes {
-			inv.RemovingAlike = with(inv.RemovingAlike, fp, c.ID)
+		if !s.replays(lookalikesCountAsCopies) {
+			if slices.Contains(alike, node) && inv.List().Has(fp) {
+				inv.RemovingAlike = with(inv.RemovingAlike, fp, c.ID)
+			}
 		}
 		if node != m.Node && !s.isUnsettled(inv, fp) {
 			continue
@@ -51,7 +52,7 @@ func (s *State) expectRemoval(c *BeginAct, m Meta) {
 // dropSurvivors drops what expectRemoval has noted for the keys that have survived their removal, so that their later loss is noticed.
 // before is the inventory without the report. The note stays while another act may still remove the key.
 func (s *State) dropSurvivors(c *ReportKeys, before Inventory, held *Inventory) {
-	if s.Protocol() < protocolOwnRemovals {
+	if s.replays(removalsCoverAllCopies) {
 		return
 	}
 
@@ -75,5 +76,8 @@ func (s *State) takeRemoval(i *Inventory, fp string, now time.Time) bool {
 
 // isUnsettled reports whether an act may have removed a key, and the node has not reported the result. What expectRemoval has noted lasts that long.
 func (s *State) isUnsettled(i Inventory, fp string) bool {
-	return (i.Removing[fp] != "" || i.RemovingAlike[fp] != "") && s.Protocol() >= protocolOwnRemovals
+	if s.replays(removalsCoverAllCopies) {
+		return false
+	}
+	return i.Removing[fp] != "" || i.RemovingAlike[fp] != ""
 }

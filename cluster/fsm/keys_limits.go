@@ -30,7 +30,6 @@ func (s *State) ReportAgain(slot, node string, found iter.Seq[Held], gone []stri
 
 // report implements Report and, if agreed is set, ReportAgain.
 func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, loose int, agreed bool) (list []*ReportKeys, unlisted int) {
-	purposes := s.Protocol() >= ProtocolPurposes
 	known := s.Keys[slot][node]
 	loose = min(loose, maxLoose)
 
@@ -55,7 +54,7 @@ func (s *State) report(slot, node string, found iter.Seq[Held], gone []string, l
 		// purpose may change while the report is on its way.
 		applied := func() Held {
 			after := h
-			if agreed && purposes && h.Class == PrivateKey {
+			if agreed && h.Class == PrivateKey {
 				after.Use = stricterUse(old.Use, h.newPurpose(old))
 			} else {
 				after.Use = s.purposeAfterReport(slot, h, old)
@@ -118,16 +117,10 @@ func (s *State) fitToLimits(h *Held) {
 		h.Certificates = maxBeside
 		if h.Extractable || h.Obstacle == "" { // otherwise the key could not be copied with fewer certificates either
 			h.Obstacle = fmt.Sprintf("%s: %d", ObstacleCertificates, n)
-			if s.Protocol() < ProtocolReasons {
-				h.Obstacle = fmt.Sprintf("%d certificates have its ID, and at most %d can be listed: remove those that nobody needs", n, maxBeside)
-			}
 		}
 	}
 
-	if h.ID = shortenName(h.ID, maxKeyID, checkID); s.Protocol() < protocolCutIDs && !hexPattern.MatchString(h.ID) {
-		h.ID = ""
-	}
-
+	h.ID = shortenName(h.ID, maxKeyID, checkID)
 	h.Label = shortenName(h.Label, maxKeyLabel, checkBlob)
 	h.Type = shortenName(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
 	h.Obstacle = clipTo(strings.ToValidUTF8(h.Obstacle, "?"), maxText-len("..."))

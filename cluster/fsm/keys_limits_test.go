@@ -46,17 +46,11 @@ func oddHeld(r *rand.Rand) Held {
 	return h
 }
 
-// Whatever objects a token has, what its node reports is valid, small enough, and taken: also by a leader that runs the
-// program before this one.
+// Whatever objects a token has, what its node reports is valid, small enough, and taken.
 func TestReportAnything(t *testing.T) {
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		s := play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("1")}})...)
-		if seed%2 == 0 {
-			older := s.Nodes["node1"]
-			older.Protocol = 2
-			s.Nodes = with(s.Nodes, "node1", older)
-		}
 
 		found := map[string]Held{}
 		for range r.IntN(1200) {
@@ -72,14 +66,6 @@ func TestReportAnything(t *testing.T) {
 			}
 
 			for _, c := range list {
-				if s.Protocol() == 2 {
-					for _, h := range c.Put {
-						if !hexPattern.MatchString(h.ID) {
-							t.Fatalf("seed %d: a program that speaks protocol 2 does not take the ID %q", seed, h.ID)
-						}
-					}
-				}
-
 				if err := c.validate(); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}

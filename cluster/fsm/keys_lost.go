@@ -20,7 +20,7 @@ const namedKeys = 5
 // trackLosses updates the lost keys of a node's token, after its report has changed its keys from before to held.Keys. It must run
 // while held.Removing still has the removals that the report ends.
 func (s *State) trackLosses(c *ReportKeys, before Inventory, held *Inventory, m Meta) {
-	if s.Protocol() < ProtocolHSMEvents {
+	if s.replays(lostKeysUnlogged) {
 		return
 	}
 
@@ -104,7 +104,10 @@ func (s *State) welcomeKeys(slot, node string, keys []Held, held *Inventory, m M
 // trackGivenUp forgets the lost keys that can no longer come back, and logs the end of each loss whose last key is among them. It runs after
 // each command, because a key can also be destroyed before its loss is logged.
 func (s *State) trackGivenUp(before *State, m Meta) {
-	if before.Protocol() < ProtocolHSMEvents || len(s.Destroyed) == 0 {
+	if before.replays(lostKeysUnlogged) {
+		return
+	}
+	if len(s.Destroyed) == 0 {
 		return
 	}
 

@@ -318,8 +318,6 @@ func TestOlderProtocolHasNoHSMEvents(t *testing.T) {
 	if unlogged := s.Keys["payments"]["node2"].Unlogged; unlogged != nil {
 		t.Errorf("the state has %v", unlogged)
 	}
-	wantCode(t, s.Follows(node2IsQuiet.cmd), Upgrade)
-	wantCode(t, s.Follows(&RecordNote{Act: NoteTokenGone}), Upgrade)
 }
 
 func TestRepeatedHSMNoteIsOneEntry(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // current slot with the label knows are already under its guards, and do not count. If a removed slot with the same label knows a key,
 // only that slot counts as the key's origin.
 func (s *State) Origins(label string, prints []string) []string {
-	if s.Protocol() < protocolAccess {
+	if s.replays(removedTokensForgotten) {
 		return nil
 	}
 
@@ -104,7 +104,7 @@ func (s *State) originsOf(cmd Command) []Slot {
 // origins returns the IDs of the slots whose keys or token an act brings into its slot. If a token returns to the slot that it has left,
 // that slot is among them.
 func (c *BeginAct) origins(s *State) []string {
-	if s.Protocol() < protocolAccess {
+	if s.replays(removedTokensForgotten) {
 		return nil
 	}
 

@@ -212,8 +212,8 @@ func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 	last := play(t, s, step{"node2", daemon2, &LeaveSlot{Slot: "root", Serial: "201"}})
 	upgraded := play(t, s, step{"node1", anna, &RemoveNode{Node: "node2"}})
 	for _, s := range []*State{s, last, upgraded} {
-		if since := fieldsSince(reflect.ValueOf(s)); since > 3 {
-			t.Errorf("the state needs protocol %d", since)
+		if former := s.Slots["root"].Former; len(s.Removed) > 0 || !former.IsZero() {
+			t.Errorf("the state remembers the slots %v and the tokens %v", sorted(s.Removed), former)
 		}
 	}
 }

@@ -30,17 +30,3 @@ func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 	}
 	return false
 }
-
-// UnenforcedPolicy returns a policy that an act would evade by changing a key's purpose, because a member's program is too old to
-// ask for its approvals.
-func (s *State) UnenforcedPolicy(act string) (policy string, found bool) {
-	if s.Protocol() >= ProtocolRecords {
-		return "", false
-	}
-	for _, policy := range signActs {
-		if policy != act && s.CoveredAct(policy) {
-			return policy, true
-		}
-	}
-	return "", false
-}

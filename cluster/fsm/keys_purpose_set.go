@@ -13,9 +13,6 @@ import (
 // make the purpose stricter, because anyone who may rename a key or has a token's code decides what that node finds. The purpose gets
 // less strict only by SetPurpose, or by a certificate that a person stores.
 
-// ProtocolPurposes is the first protocol in which reports do not loosen purposes, and approvals cover the keys of a signing client.
-const ProtocolPurposes = 5
-
 const keyPurpose = "key.purpose"
 
 // kindOfUse converts Held.Use to one of KeyKinds.
@@ -38,7 +35,10 @@ func (s *State) heldPurpose(slot, fp string) (use string) {
 
 // purposeAfterReport returns Held.Use for a key that a node reports as h, and has listed as old.
 func (s *State) purposeAfterReport(slot string, h, old Held) string {
-	if s.Protocol() < ProtocolPurposes || h.Class != PrivateKey {
+	if s.replays(reportsSetPurposes) {
+		return h.Use
+	}
+	if h.Class != PrivateKey {
 		return h.Use
 	}
 	return stricterUse(s.heldPurpose(slot, h.Fingerprint), h.newPurpose(old))
@@ -192,7 +192,7 @@ func (c *SetPurpose) addedAccess(s *State, _ Meta) []access.Change {
 // the slot allow, unless an officer has chosen another.
 func (s *State) NewKeyPurpose(c SigningClient) (kind string, allowed bool) {
 	kinds := KeyKinds()
-	if s.Protocol() < ProtocolPurposes { // the program's first certificate would be refused for loosening a strict purpose
+	if s.replays(reportsSetPurposes) { // the program's first certificate would be refused for loosening a strict purpose
 		slices.Reverse(kinds)
 	}
 	for _, kind := range kinds {

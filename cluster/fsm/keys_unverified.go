@@ -17,9 +17,6 @@ import (
 // value. So "k6" is the doubt code 6, and "k0" says that there is no doubt.
 const DoubtTrait = "k"
 
-// protocolIdentified is the first protocol in which commands do not count a match by name as a copy.
-const protocolIdentified = 4
-
 // Doubt returns the hsm.DoubtCode that the node reported for the key. told is false if it reported none, as programs of protocol 2 do.
 func (h Held) Doubt() (code int, told bool) {
 	for part := range strings.FieldsSeq(h.Traits) {

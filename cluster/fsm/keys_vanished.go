@@ -16,9 +16,6 @@ import (
 // destruction order, or is in State.Vanished. The only exceptions are that a person has removed the key's last copy, or has removed the
 // slot from the last node that had the key.
 
-// ProtocolExpected is the first protocol that records vanished keys, who has decided to destroy a key, and which keys drills have tested.
-const ProtocolExpected = 5
-
 const (
 	actVanished = "key.vanished"
 
@@ -151,7 +148,10 @@ func (s *State) expects(slot, fp string) bool {
 	_, vanished := s.Vanished[destructionName(slot, fp)]
 	_, lost := s.lostSlot(slot).Keys[fp]
 	_, ordered := s.Destruction(slot, fp)
-	return s.Protocol() >= ProtocolExpected && (vanished || (lost && !ordered && !s.knowsKey(slot, fp)))
+	if s.replays(vanishedKeysUnrecorded) {
+		return false
+	}
+	return vanished || (lost && !ordered && !s.knowsKey(slot, fp))
 }
 
 // trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
@@ -161,11 +161,13 @@ func (s *State) trackKeys(before *State, cmd Command, m Meta) {
 	report, reports := cmd.(*ReportKeys)
 	_, upgrades := cmd.(*SetNode)
 	switch {
-	case before.Protocol() < ProtocolExpected:
+	case before.replays(vanishedKeysUnrecorded):
 		// The protocol also rises when the last older node is removed. But that node applies its own removal too, and must reach the same
 		// State, so only an upgrade counts here.
-		if upgrades && s.Protocol() >= ProtocolExpected {
-			gone = s.goneEarlier()
+		if !s.replays(vanishedKeysUnrecorded) {
+			if upgrades {
+				gone = s.goneEarlier()
+			}
 		}
 	case reports:
 		gone = before.reportedGone(report, m.Node)
@@ -232,7 +234,7 @@ func (s *State) goneWithTokens(before *State) (gone []Vanished) {
 	return gone
 }
 
-// goneEarlier returns the keys that were removed from tokens before ProtocolExpected.
+// goneEarlier returns the keys that were removed from tokens under vanishedKeysUnrecorded.
 func (s *State) goneEarlier() (gone []Vanished) {
 	for _, slot := range sorted(s.Keys) {
 		for _, node := range sorted(s.Keys[slot]) {

@@ -139,7 +139,7 @@ func TestLastCopyBesideAnother(t *testing.T) {
 
 	s = twoCopies(t)
 	older := s.Nodes["node2"]
-	older.Protocol = protocolOwnRemovals - 1
+	older.Protocol = lastOf(removalsCoverAllCopies)
 	s.Nodes = with(s.Nodes, "node2", older)
 	s = playLosing(t, s, append(besideOffline, reportsGone("node2"))...)
 	if len(s.Vanished) > 0 {
@@ -190,7 +190,7 @@ func TestConfirmLoss(t *testing.T) {
 func TestVanishedBeforeUpgrade(t *testing.T) {
 	s := lonely(t)
 	n := s.Nodes["node3"]
-	n.Protocol = ProtocolExpected - 1
+	n.Protocol = lastOf(vanishedKeysUnrecorded)
 	s.Nodes = with(s.Nodes, "node3", n)
 	if s = play(t, s, deletes("node2", "root")); len(s.Vanished) > 0 {
 		t.Fatal("an older node could not read the state")
@@ -356,7 +356,7 @@ func TestFailureOfAKeyStays(t *testing.T) {
 	}
 }
 
-// expectedAll sets the fields of ProtocolExpected that no history sets.
+// expectedAll sets the fields of protocol 5 that no history sets.
 func expectedAll(s *State) {
 	s.Vanished = with(s.Vanished, "key-0 payments", Vanished{Slot: "payments", Key: testHeld("key-0"), Backup: StoredAt{"node1", "nas", "b.tar", true}})
 	s.Uncertified = s.Vanished

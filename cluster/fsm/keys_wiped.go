@@ -11,9 +11,6 @@ import (
 // if a person adds that token to the slot again, it counts as a new token, and gets the slot's keys. Only what was removed from it before
 // the wipe still stays away.
 
-// ProtocolWiped is the first protocol in which nodes report that a token has lost its whole content, and leave out the keys of devices.
-const ProtocolWiped = 7
-
 // wipeReports is how far apart the reports on the keys and the other objects of a wiped token can be.
 const wipeReports = 30 * time.Second
 

@@ -10,11 +10,8 @@ const (
 	// large package record and no more.
 	MaxCommand = 1 << 20
 
-	// maxRecord bounds one line of a snapshot before protocolLongRecords. Most records come from one command and a few names.
-	maxRecord = 2 * MaxCommand
-
-	// maxLongRecord bounds one line since then. An Inventory has several lists by fingerprint, each of up to 3 MB for maxKeys.
-	maxLongRecord = 32 << 20
+	// maxRecord bounds one line of a snapshot. An Inventory has several lists by fingerprint, each of up to 3 MB for maxKeys.
+	maxRecord = 32 << 20
 
 	// maxSnapshot bounds a snapshot. 200 nodes that hold 5,000 keys in each of 4 slots fill about 1 GiB.
 	maxSnapshot = 4 << 30
@@ -88,7 +85,7 @@ const (
 	maxPerMinute   = 1_000_000
 
 	// maxOwnAPITokens bounds the API tokens of one account, and maxAPITokens those of all: each request is compared with every one.
-	// With maxAPITokenSlots in each role, an account stays within maxRecord.
+	// With maxAPITokenSlots in each role, an account stays within 2 MiB.
 	maxOwnAPITokens  = 20
 	maxAPITokens     = 500
 	maxAPITokenSlots = 100

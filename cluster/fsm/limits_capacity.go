@@ -91,7 +91,10 @@ func (s *State) Capacities() []Capacity {
 
 // checkReserve refuses an act of a program that would use the reserve of a list.
 func (s *State) checkReserve(c *BeginAct, m Meta) error {
-	if s.Protocol() < ProtocolExpected || enderOf(m.Actor) == EndedByPerson {
+	if s.replays(listsLackReserve) {
+		return nil
+	}
+	if enderOf(m.Actor) == EndedByPerson {
 		return nil
 	}
 	if len(s.Acts) >= withoutReserve(maxActs) {

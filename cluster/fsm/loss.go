@@ -18,10 +18,8 @@ import (
 // report is never refused for a loss, because what it reports has already happened.
 
 const (
-	protocolLosses      = 6
-	protocolFinalLosses = 7 // the removal of a node or of its token is checked even if the request has no loss ID
-	actLoss             = "loss.accept"
-	lossSeparator       = "," // see JoinLosses
+	actLoss       = "loss.accept"
+	lossSeparator = "," // see JoinLosses
 )
 
 var lossIDPattern = regexp.MustCompile(`^[0-9a-f]{12}-[0-9]{1,9}$`)
@@ -64,10 +62,10 @@ func givenLoss(ctx context.Context) string {
 	return id
 }
 
-// AcceptedLoss returns the ID that AcceptLoss has put into ctx. It returns "" while a member is too old to read such an ID. A log entry has
+// AcceptedLoss returns the ID that AcceptLoss has put into ctx. A log entry has
 // room for one, so of several it returns the first: CheckLoss chooses the right one.
 func AcceptedLoss(ctx context.Context, s *State) string {
-	if id, _, _ := strings.Cut(givenLoss(ctx), lossSeparator); id != "" && s.Protocol() >= protocolLosses {
+	if id, _, _ := strings.Cut(givenLoss(ctx), lossSeparator); id != "" {
 		return id
 	}
 	return ""
@@ -155,7 +153,10 @@ func (s *State) foreseeLosses(cmd Command, m Meta) ([]loss, error) {
 // checkLosses compares s with after, the result of cmd. It returns the losses that the request accepts by the ID in m.Loss, or a refusal
 // if that ID is missing or does not match.
 func (s *State) checkLosses(after *State, cmd Command, m Meta) ([]loss, error) {
-	if m.Actor.Kind == ByNode || s.Protocol() < protocolLosses {
+	if s.replays(lossesUnchecked) {
+		return nil, nil
+	}
+	if m.Actor.Kind == ByNode {
 		return nil, nil
 	}
 

@@ -13,7 +13,7 @@ import (
 //   - An act that removes a key or a token names the keys that it loses, and its node writes that list. Only the node can check that a
 //     person has seen them.
 //   - A node gives up its history outside the log.
-//   - Before protocolFinalLosses, apply lets a node be removed whatever is lost.
+//   - Under nodeLossesUnchecked, apply lets a node be removed whatever is lost.
 
 // Acts in which a node gives up its replicated state. The Keys of such an act are the copies in escrow that go with it.
 const (

@@ -28,7 +28,7 @@ func TestRemovingANodeNeedsTheIDOfAFinalLoss(t *testing.T) {
 
 			older := *s
 			node := s.Nodes["node1"]
-			node.Protocol = protocolFinalLosses - 1
+			node.Protocol = lastOf(nodeLossesUnchecked)
 			older.Nodes = with(s.Nodes, "node1", node)
 			play(t, &older, step{"node1", anna, remove}) // as the released protocol does
 			if _, refusal := older.CheckLossForOlder(t.Context(), remove, anna, "node1"); LossID(refusal) != LossID(err) {

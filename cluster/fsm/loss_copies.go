@@ -138,8 +138,10 @@ func (c Copies) on(node, fp string) availability {
 
 	// A lookalike may be this very token. Once the removal there has ended, this node's own listing shows whether it was.
 	removing := func(other string) bool { return held[other].Removing[fp] != "" }
-	if slices.ContainsFunc(c.alike()[node], removing) && c.s.Protocol() >= ProtocolLookalikes {
-		return unreachable
+	if !c.s.replays(lookalikesCountAsCopies) {
+		if slices.ContainsFunc(c.alike()[node], removing) {
+			return unreachable
+		}
 	}
 	return c.tokens[node]
 }

@@ -5,31 +5,36 @@ import (
 	"slices"
 )
 
-// This file has what earlier protocols decide and record about losses. It still applies while a member has such a protocol.
+// This file has what earlier protocols decide and record about losses.
 
-// skipsLosses reports whether a command is applied without a check for losses, as the removal of a node is before protocolFinalLosses.
+// skipsLosses reports whether a command is applied without a check for losses, as the removal of a node is under nodeLossesUnchecked.
 func (s *State) skipsLosses(r lossRules, m Meta) bool {
-	return r.onlyFinal && m.Loss == "" && s.Protocol() < protocolFinalLosses
+	if !s.replays(nodeLossesUnchecked) {
+		return false
+	}
+	return r.onlyFinal && m.Loss == ""
 }
 
-// countLeftBehind returns, for the audit log, how many keys each of some nodes has that no other node has. Before protocolFinalLosses, that
+// countLeftBehind returns, for the audit log, how many keys each of some nodes has that no other node has. Under nodeLossesUnchecked, that
 // includes keys with a destruction order, and unidentified keys on a token that another node sees.
 func (s *State) countLeftBehind(nodes []string) map[string]int {
 	counts := map[string]int{}
-	if s.Protocol() >= protocolFinalLosses {
+	if !s.replays(nodeLossesUnchecked) {
 		for node, keys := range s.HeldOnlyBy(nodes) {
 			counts[node] = len(keys)
 		}
 		return counts
 	}
 
-	isCopy := func(h Held) bool { return s.Protocol() < protocolIdentified || h.Identified() }
+	byName := s.replays(namesCountAsCopies)
+	evenUnusable := s.replays(lossesUnchecked)
+	isCopy := func(h Held) bool { return byName || h.Identified() }
 	for label, inventories := range s.Keys {
 		copies := s.Copies(label)
 		stays := map[string]bool{}
 		for node, inv := range inventories {
 			for fp, h := range inv.List().All() {
-				if !slices.Contains(nodes, node) && isCopy(h) && (s.Protocol() < protocolLosses || copies.Usable(node, fp)) {
+				if !slices.Contains(nodes, node) && isCopy(h) && (evenUnusable || copies.Usable(node, fp)) {
 					stays[fp] = true
 				}
 			}
@@ -46,9 +51,9 @@ func (s *State) countLeftBehind(nodes []string) map[string]int {
 	return counts
 }
 
-// keepsCustodians refuses a change of an account that leaves too few custodians, as protocols before protocolLosses do.
+// keepsCustodians refuses a change of an account that leaves too few custodians, under lossesUnchecked.
 func (s *State) keepsCustodians(before *State, account string) error {
-	if s.Protocol() >= protocolLosses {
+	if !s.replays(lossesUnchecked) {
 		return nil
 	}
 	for _, label := range sorted(s.Slots) {
@@ -63,7 +68,7 @@ func (s *State) keepsCustodians(before *State, account string) error {
 
 // CheckLossForOlder is CheckLoss for the removal of a node, while apply does not check that. It first shows the command to the review.
 func (s *State) CheckLossForOlder(ctx context.Context, cmd *RemoveNode, actor Actor, node string) (context.Context, error) {
-	if s.Protocol() >= protocolFinalLosses {
+	if !s.NeedsUpgrade() {
 		return ctx, nil
 	}
 	if err := s.Review(ctx, cmd, actor); err != nil {

@@ -12,7 +12,10 @@ import (
 
 // beginRemoval marks the copies that an act removes from the token of its node.
 func (s *State) beginRemoval(c *BeginAct, m Meta) {
-	if c.Act == keyRemoveHere && s.Protocol() >= protocolLosses {
+	if s.replays(lossesUnchecked) {
+		return
+	}
+	if c.Act == keyRemoveHere {
 		s.markRemoval(c, m.Node)
 	}
 }

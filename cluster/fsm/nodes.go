@@ -23,9 +23,9 @@ type Node struct {
 	Joined      time.Time  `json:"joined,omitzero"`
 	Protector   string     `json:"protector,omitempty"` // what protects the node key that seals stored codes: one of the Protectors
 
-	NoVote bool `json:"no_vote,omitempty" since:"2"` // by people: see SetVote
+	NoVote bool `json:"no_vote,omitempty"` // by people: see SetVote
 
-	ClientAddress string `json:"client_address,omitempty" since:"4"` // "host:port" for PKCS#11 clients, if it is not that of WebURL
+	ClientAddress string `json:"client_address,omitempty"` // "host:port" for PKCS#11 clients, if it is not that of WebURL
 
 	Past     []PastIdentity `json:"past,omitempty"`     // identity keys that the node had before, oldest first
 	Changing bool           `json:"changing,omitempty"` // the last of them is admitted, too, until the node has changed over
@@ -97,7 +97,11 @@ func (s *State) checkNode(n Node) error {
 		return err
 	}
 	_, member := s.Nodes[n.Name]
-	moves := member && s.Protocol() >= protocolMoves // two nodes may exchange their addresses, and one has to be first
+	moves := member // two nodes may exchange their addresses, and one has to be first
+	if s.replays(addressesExclusive) {
+		moves = false
+	}
+
 	for _, name := range sorted(s.Nodes) {
 		other := s.Nodes[name]
 		switch {
@@ -304,7 +308,7 @@ func (s *State) forgetNode(node string, m Meta) {
 	for _, label := range sorted(s.Slots) {
 		s.removeSeat(label, node, protocol, m)
 	}
-	if protocol < protocolAccess { // the last older node applies its own removal, too, and may hand out a snapshot
+	if removedTokensForgotten.appliesIn(protocol) { // the last older node applies its own removal, too, and may hand out a snapshot
 		s.forgetFormer()
 	} else {
 		s.revokeNodeConsent(n, m)
@@ -331,7 +335,10 @@ func (s *State) members(but string) []string {
 
 // crossedRemoval reports whether a command was refused because its node has just been removed. It was already on its way, which is no alert.
 func (s *State) crossedRemoval(why *Error, m Meta) bool {
-	if why.Reason != "not-a-member" || s.Protocol() < protocolScopes {
+	if s.replays(lateCommandsAlert) {
+		return false
+	}
+	if why.Reason != "not-a-member" {
 		return false
 	}
 	for _, e := range slices.Backward(s.Audit) {

@@ -5,15 +5,15 @@ import "slices"
 // A node without a majority may admit an identity key that it does not know. An old key must not pass for a new one, even if a wrong
 // clock has given its certificate a later date. So the State remembers the keys that have been a member's.
 
-// ProtocolRetired is the first protocol in which the cluster remembers the identity keys of removed nodes, and those beyond maxPast.
-const ProtocolRetired = 7
-
 // maxRetired is 50 keys for each of maxNodes. They take a third of maxRecord.
 const maxRetired = 10_000
 
 // retire remembers identity keys that are about to leave Nodes.
 func (s *State) retire(past []PastIdentity) {
-	if len(past) == 0 || s.Protocol() < ProtocolRetired {
+	if s.replays(identitiesForgotten) {
+		return
+	}
+	if len(past) == 0 {
 		return
 	}
 

@@ -10,12 +10,9 @@ import (
 // synchronization settings of slots, but these take effect only once it has a new token. It inherits no consent that was given for the
 // old node: no invitation, no request for approval, and no place among the nodes of custodians.
 
-// protocolReusedNames is the first protocol in which invitations, requests and shares end with their node.
-const protocolReusedNames = 4
-
 // revokeNodeConsent revokes the consent that was given for a node that is no longer a member.
 func (s *State) revokeNodeConsent(n Node, m Meta) {
-	if s.Protocol() < protocolReusedNames {
+	if s.replays(consentOutlivesNodes) {
 		return
 	}
 

@@ -21,13 +21,10 @@ const (
 	NoteVoteMoved      = "node.vote-moved" // a node loses its vote: it was away for long, or is being removed
 	NoteForged         = "node.forged"     // the log has a command in a node's name that it did not send
 
-	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one; since protocol 4
+	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one
 )
 
-// ProtocolWrongSecrets is the first protocol with notes about wrong secrets.
-const ProtocolWrongSecrets = 5
-
-// The acts in which somebody can enter a wrong secret that no act records. They are notes since ProtocolWrongSecrets.
+// The acts in which somebody can enter a wrong secret that no act records.
 const (
 	NoteWrongToOpen     = "backup.open"
 	NoteWrongToDrill    = "backup.drill"
@@ -38,17 +35,12 @@ const (
 
 var wrongSecretActs = []string{NoteWrongToOpen, NoteWrongToDrill, NoteWrongToConfirm, NoteWrongCard, NoteWrongEnrollment}
 
-// ProtocolRestoreNotes is the first protocol with notes about what people give to the restore of a cluster.
-const ProtocolRestoreNotes = 7
-
-// The notes since ProtocolRestoreNotes.
+// The notes about what people give to the restore of a cluster.
 const (
 	NoteRestoreFile = "restore.add-file"
 	NoteRestoreCode = "restore.unlock" // the node keeps a recovery code in memory
 	NoteRestoreStop = "restore.stop"
 )
-
-var restoreNotes = []string{NoteRestoreFile, NoteRestoreCode, NoteRestoreStop}
 
 var noteActs = []string{NoteLogin, NoteLogout, NoteLoginRefused, NoteLocked, NoteShareEntered, NoteShareRefused, NoteShareExpired,
 	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged, NoteForwarded,

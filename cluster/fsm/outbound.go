@@ -9,9 +9,6 @@ import (
 // People can add destinations for backups and recipients of notifications for the whole cluster. The State has their settings.
 // Each node keeps their secrets, and decides whether it may reach their addresses.
 
-// ProtocolOutbound is the first protocol with such destinations and recipients.
-const ProtocolOutbound = 5
-
 const (
 	destinationSet = "destination.set" // the policy also covers removing one
 	recipientSet   = "recipient.set"   // the policy also covers removing one

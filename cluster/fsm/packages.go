@@ -24,10 +24,10 @@ type Package struct {
 	Receipts  map[string]Receipt `json:"receipts,omitempty"` // by node
 	Refusals  map[string]Refusal `json:"refusals,omitempty"` // by node
 
-	Backup *FromBackup `json:"backup,omitempty" since:"3"` // its keys are from a backup, and for the node that recorded it; nil: from a token
-	Level  int         `json:"level,omitempty" since:"3"`  // security level of the token that they were on; 0: not known
+	Backup *FromBackup `json:"backup,omitempty"` // its keys are from a backup, and for the node that recorded it; nil: from a token
+	Level  int         `json:"level,omitempty"`  // security level of the token that they were on; 0: not known
 
-	Listed time.Time `json:"listed,omitzero" since:"3"` // State.LastReport when the token was read: later changes are not in the package
+	Listed time.Time `json:"listed,omitzero"` // State.LastReport when the token was read: later changes are not in the package
 }
 
 // FromBackup says which backup keys were restored from.
@@ -41,7 +41,7 @@ type FromBackup struct {
 
 	Escrow bool `json:"escrow,omitempty"` // the key is from escrow, and ID is the act that was approved
 
-	Uses map[string]string `json:"uses,omitempty" since:"4"` // by fingerprint: UseCA or UseOCSP, for the keys that have such a purpose
+	Uses map[string]string `json:"uses,omitempty"` // by fingerprint: UseCA or UseOCSP, for the keys that have such a purpose
 }
 
 // Refusal is a node's word that it does not take a package, or cannot get it.
@@ -58,10 +58,10 @@ type Receipt struct {
 	Imported  int       `json:"imported"`
 	Present   int       `json:"present"` // were there already
 	Failed    int       `json:"failed"`
-	Conflicts int       `json:"conflicts"`                  // another key has the same ID, or a label that they may not share
-	Why       string    `json:"why,omitempty" since:"2"`    // the first of the keys that failed did
-	Unkept    string    `json:"unkept,omitempty" since:"2"` // attributes in which the imported keys are not on the token as the package names them, for people
-	Statement string    `json:"statement"`                  // signed by the node's identity key (JWS), carried unread; empty where it is too long for that
+	Conflicts int       `json:"conflicts"`        // another key has the same ID, or a label that they may not share
+	Why       string    `json:"why,omitempty"`    // the first of the keys that failed did
+	Unkept    string    `json:"unkept,omitempty"` // attributes in which the imported keys are not on the token as the package names them, for people
+	Statement string    `json:"statement"`        // signed by the node's identity key (JWS), carried unread; empty where it is too long for that
 
 	Brought string `json:"brought,omitempty"` // by whom it was carried here (see BringReceipt); empty: the node told it itself
 	At      string `json:"at,omitempty"`      // the node that keeps a statement which was brought and is too long
@@ -227,7 +227,7 @@ type RecordReceipt struct {
 	Package string  `json:"package"` // id
 	Receipt Receipt `json:"receipt"` // Node, Time, Brought and At are set by apply
 
-	Back List[string] `json:"back,omitzero" since:"5"` // fingerprints of the destroyed keys in a package from a backup that are on the token again
+	Back List[string] `json:"back,omitzero"` // fingerprints of the destroyed keys in a package from a backup that are on the token again
 }
 
 func (c *RecordReceipt) Kind() string { return "package.receipt" }

@@ -15,9 +15,9 @@ type Policy struct {
 
 	Version uint64 `json:"version"` // increases with each change; see replacing
 
-	Signed bool `json:"signed,omitempty" since:"3"` // approvals count only with the signature of the person's passkey
+	Signed bool `json:"signed,omitempty"` // approvals count only with the signature of the person's passkey
 
-	Slot string `json:"slot,omitempty" since:"5"` // the slot whose own policy it is, and whose own officers approve; empty for the cluster
+	Slot string `json:"slot,omitempty"` // the slot whose own policy it is, and whose own officers approve; empty for the cluster
 }
 
 // PolicyAct is a kind of act that a policy can be about. For a command the name is its kind, for an act on
@@ -72,10 +72,6 @@ var policyActs = []PolicyAct{
 	{recipientSet, "Add, change or remove a recipient of notifications"},
 	{policySet, "Set or remove policy"},
 }
-
-// actsSince says of those acts that came later which Protocol knows policies about them.
-var actsSince = map[string]int{slotCreate: protocolGuards, seatAdmit: protocolGuards, seatLevel: protocolGuards, slotPartition: protocolGuards, certificateIssue: protocolGuards, signingAdd: protocolGuards, factorPasskey: protocolGuards, recoveryCode: protocolGuards, backupCards: protocolGuards, backupRestore: protocolGuards, escrowRecover: protocolGuards,
-	certificateRevoke: ProtocolCRLs, destinationSet: ProtocolOutbound, recipientSet: ProtocolOutbound, exportOpen: ProtocolExports}
 
 const (
 	policySet   = "policy.set" // also for removing one
@@ -145,8 +141,8 @@ type SetPolicy struct {
 	Needs    int     `json:"needs"`
 	Role     string  `json:"role"`
 	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
-	Signed   bool    `json:"signed,omitempty" since:"3"`
-	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
+	Signed   bool    `json:"signed,omitempty"`
+	Slot     string  `json:"slot,omitempty"` // empty: the policy is the cluster's
 }
 
 func (c *SetPolicy) Kind() string { return policySet }
@@ -172,13 +168,10 @@ func (c *SetPolicy) validate() error {
 		checkSlotPolicy(c.Slot, c.Act, c.Role))
 }
 
-// protocolImpossiblePolicies is the first protocol that refuses an impossible policy before its approval is requested.
-const protocolImpossiblePolicies = 7
-
 // allowed runs before policies are checked, so that nobody approves a policy that would then be refused. An author who has not seen
 // the current policy is told that first.
 func (c *SetPolicy) allowed(s *State, m Meta) error {
-	if s.Protocol() < protocolImpossiblePolicies {
+	if s.replays(policiesCheckedLate) {
 		return nil
 	}
 	return check(s.unchanged(c), c.apply(s.scratchCopy(), m))
@@ -213,8 +206,8 @@ func (c *SetPolicy) apply(s *State, m Meta) error {
 // RemovePolicy ends a policy: its acts need no approval any more.
 type RemovePolicy struct {
 	Act      string  `json:"act"`
-	Replaces *uint64 `json:"replaces,omitempty"`       // the version that its author saw
-	Slot     string  `json:"slot,omitempty" since:"5"` // empty: the policy is the cluster's
+	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
+	Slot     string  `json:"slot,omitempty"`     // empty: the policy is the cluster's
 }
 
 func (c *RemovePolicy) Kind() string               { return "policy.remove" }

@@ -212,13 +212,3 @@ func TestSetNeedsTwoApprovers(t *testing.T) {
 		}
 	}
 }
-
-func TestSetWaitsForOlderNodes(t *testing.T) {
-	s := *staffed(t)
-	old := testNode("node2")
-	old.Protocol = 6
-	s.Nodes = with(s.Nodes, old.Name, old)
-	if err := s.Follows(twoPerson.Adopt("")); !isCode(err, Upgrade) || !strings.Contains(err.Error(), "node2") {
-		t.Error(err)
-	}
-}

@@ -14,23 +14,15 @@ import (
 // one reads, also in snapshots. What is new begins with the last node.
 const Protocol = 8
 
-// Protocols in which something began that cannot be told by a command alone.
-const (
-	ProtocolIDs       = 2 // requests have ids
-	protocolDescribed = 2 // snapshots describe each key once: see snapshot_keys.go
-	protocolCutIDs    = 3 // the ID of a key may be cut: see keys_limits.go
-	ProtocolReasons   = 3 // refusals are recorded as codes: see refusals.go
-	protocolByDevice  = 3 // HSMs may copy keys themselves
-	protocolOperator  = 3 // there is the role backup operator
-	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see approvals_vouch.go, slots_guards.go
-	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see restore_slots.go
-	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_former_tokens.go, access_widening.go
-	protocolForward   = 4 // there is NoteForwarded
-	protocolMoves     = 5 // a member may take the recorded address of another
-	protocolScopes    = 6 // audit entries name their slots and keys: see audit_scope.go
-	protocolNeeded    = 6 // there is Account.Needed
-	ProtocolVoter     = 6 // there is Meta.Voter
-)
+// MinProtocol is that of the oldest program that can run in a cluster with this one, Keyferry 1.2.0. Earlier protocols exist only in
+// stored data: see replay.go.
+const MinProtocol = 7
+
+// kindsSince has the protocols of the commands that came after MinProtocol.
+var kindsSince = map[string]int{
+	"key.order-change": 8,
+	"signing.agent":    8,
+}
 
 // Protocol is the highest Protocol that all members follow; 0 while there are none. It never goes down.
 func (s *State) Protocol() int {
@@ -52,6 +44,10 @@ func (s *State) Older() []string {
 	return slices.DeleteFunc(sorted(s.Nodes), func(name string) bool { return s.Nodes[name].Protocol == newest })
 }
 
+// NeedsUpgrade reports whether some member has last run a program from before MinProtocol. Until that member has been upgraded or
+// removed, the cluster takes only the commands that lead there.
+func (s *State) NeedsUpgrade() bool { return len(s.Nodes) > 0 && s.Protocol() < MinProtocol }
+
 // Follows refuses a command that some member's program would not understand.
 func (s *State) Follows(cmd Command) error {
 	return CheckProtocol(s, cmd, Actor{})
@@ -62,86 +58,54 @@ func CheckProtocol(s *State, cmd Command, actor Actor) error {
 	if s.Protocol() >= Protocol {
 		return nil // as long as nobody upgrades
 	}
+
+	if s.NeedsUpgrade() && !s.servesUpgrade(cmd) {
+		n, _ := s.memberBelow(MinProtocol)
+		return Errorf(Upgrade, "nothing can be changed until the upgrade is complete, because node %q has last run a version before 1.2.0 (%s): "+
+			"upgrade and start that node, or remove it if it is gone for good", n.Name, n.Version)
+	}
+
 	need := max(protocol(cmd), fieldsSince(reflect.ValueOf(actor)))
-	for _, name := range sorted(s.Nodes) {
-		if n := s.Nodes[name]; n.Protocol < need {
-			return Errorf(Upgrade, "node %q runs an older program (%s), which does not know this yet, and must be upgraded first", name, n.Version)
-		}
+	if n, found := s.memberBelow(need); found {
+		return Errorf(Upgrade, "node %q runs an older program (%s), which does not know this yet, and must be upgraded first", n.Name, n.Version)
 	}
 	return nil
 }
 
-// protocol is the lowest Protocol that follows cmd.
-func protocol(cmd Command) int {
-	need := max(kinds[cmd.Kind()].since, grants[permission(cmd)].since, fieldsSince(reflect.ValueOf(cmd)))
+// memberBelow returns the first member that does not speak a protocol.
+func (s *State) memberBelow(protocol int) (Node, bool) {
+	for _, name := range sorted(s.Nodes) {
+		if n := s.Nodes[name]; n.Protocol < protocol {
+			return n, true
+		}
+	}
+	return Node{}, false
+}
+
+// servesUpgrade reports whether a cluster needs a command to reach MinProtocol.
+func (s *State) servesUpgrade(cmd Command) bool {
 	switch c := cmd.(type) {
+	case *SetNode, *ConnectNode, *RemoveNode, *ForceRule:
+		return true
+	case *ReportFactor, *ReportLock, *RecordNote: // people log in to remove a node
+		return true
 	case *RequestApproval:
-		if asked, err := c.command(); err == nil {
+		return c.Command == new(RemoveNode).Kind()
+	case *Approve:
+		return s.Approvals[c.ID].Kind == new(RemoveNode).Kind()
+	case *Reject, *Withdraw:
+		return true
+	}
+	return false
+}
+
+// protocol returns the protocol that cmd needs, or 0 if MinProtocol is enough.
+func protocol(cmd Command) int {
+	need := max(kindsSince[cmd.Kind()], fieldsSince(reflect.ValueOf(cmd)))
+	if request, ok := cmd.(*RequestApproval); ok {
+		if asked, err := request.command(); err == nil {
 			need = max(need, protocol(asked))
 		}
-	case *AddSigningClient:
-		need = max(need, protocolOfRights(c.Client.Rights))
-	case *ChangeSigningClient:
-		need = max(need, protocolOfRights(c.Rights))
-	case *ReportSigned:
-		if slices.Contains([]string{Agreements, Wrappings, Unwrappings}, c.Operation) {
-			need = max(need, protocolDataKeys)
-		}
-	case *SetSync:
-		if c.Sync.Mode == ByDevice {
-			need = max(need, protocolByDevice)
-		}
-		if slices.Contains(c.Sync.Types, familyMLDSA) {
-			need = max(need, ProtocolMLDSA)
-		}
-	case *PutEscrowed:
-		if len(c.Escrowed.Wrapped) > maxWrapped {
-			need = max(need, ProtocolMLDSA)
-		}
-	case *PutAccount:
-		if slices.ContainsFunc(c.Roles, func(r RoleGrant) bool { return r.Role == BackupOperator }) {
-			need = max(need, protocolOperator)
-		}
-	case *RecordNote:
-		if c.Act == NoteForwarded {
-			need = max(need, protocolForward)
-		}
-		if slices.Contains(wrongSecretActs, c.Act) {
-			need = max(need, ProtocolWrongSecrets)
-		}
-		if slices.Contains(restoreNotes, c.Act) {
-			need = max(need, ProtocolRestoreNotes)
-		}
-		if slices.Contains(hsmNotes, c.Act) {
-			need = max(need, ProtocolHSMEvents)
-		}
-	case *DismissItem:
-		if slices.Contains(setupItems, c.Item) {
-			need = max(need, ProtocolSetup)
-		}
-		if slices.Contains(recheckItems, c.Item) {
-			need = max(need, protocolRecheck)
-		}
-		if c.Item == ItemAccess || c.Item == ItemClosed {
-			need = max(need, ProtocolProtections)
-		}
-	case *ImportCRL:
-		if len(c.List.DER) == 0 {
-			need = max(need, ProtocolLongCRLs)
-		}
-	case *KeepCertificate:
-		if c.Record.As == KeptLatest {
-			need = max(need, ProtocolLatest)
-		}
-		if c.Record.As == KeptFalseIssuer {
-			need = max(need, ProtocolFalseIssuers)
-		}
-	case *BeginAct:
-		if c.Act == ActExport { // an older program would authorize it without an open export
-			need = max(need, ProtocolExports)
-		}
-	case *SetPolicy:
-		need = max(need, actsSince[c.Act])
 	}
 	return need
 }
@@ -160,8 +124,8 @@ func (s *State) Spare(v any) {
 	}
 }
 
-// fieldsSince is the highest Protocol that the fields ask for which are set in v. Fields that came after a type say in a
-// tag since when they are there: since:"2".
+// fieldsSince is the highest Protocol that the fields ask for which are set in v. Fields that came after MinProtocol say in a
+// tag since when they are there: since:"8".
 func fieldsSince(v reflect.Value) (since int) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

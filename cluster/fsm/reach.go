@@ -9,7 +9,7 @@ import "slices"
 func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 	acts, r := ownActs(cmd), cmd.rules()
 	var officers []Policy
-	if s.Protocol() < protocolAccess {
+	if s.replays(accessByList) {
 		acts = append(acts, s.legacyAccessActs(cmd, m.Node)...)
 	} else {
 		var widened []string
@@ -52,7 +52,10 @@ func (s *State) makesApprover(r rules, actor Actor, role string) bool {
 // makesRequester reports whether a command lets somebody who approves under p act as another officer. They could then ask in that name, and
 // approve in their own. Enabling an account gives nobody its password.
 func (s *State) makesRequester(r rules, actor Actor, p Policy) bool {
-	if s.Protocol() < protocolAccess || actor.Kind != ByAccount || !s.Accounts[actor.Name].Has(p.Role) {
+	if s.replays(approversMayCreateRequesters) {
+		return false
+	}
+	if actor.Kind != ByAccount || !s.Accounts[actor.Name].Has(p.Role) {
 		return false
 	}
 	return slices.ContainsFunc(officers, func(role string) bool {

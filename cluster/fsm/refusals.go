@@ -130,7 +130,8 @@ func formatLegacy(reason string, values []any) string {
 // refusalEntry completes the audit entry of a refused command, in the form of the cluster's protocol.
 func (s *State) refusalEntry(e Entry, why *Error) Entry {
 	e.Result = Refused
-	if s.Protocol() < ProtocolReasons || why.Reason == "" {
+	asSentence := s.replays(refusalsAsSentences)
+	if asSentence || why.Reason == "" {
 		e.Detail = why.legacySentence()
 		return e
 	}

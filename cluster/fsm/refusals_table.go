@@ -4,8 +4,8 @@ package fsm
 // in order or by number. {one|more} selects the first form if the first value is 1. A sentence does not begin with a name,
 // because pages capitalize it.
 //
-// Sentences can be improved at any time. While members of protocol 2 are supported, first copy the old sentence to
-// refusals_legacy.go, unless that has the code. Codes, and the number and order of their values, are fixed: see refusals.go.
+// Sentences can be improved at any time. Logs of protocol 2 hash them, so if the code is that old, first copy its sentence to
+// refusals_legacy.go, unless that has it. Codes, and the number and order of their values, are fixed: see refusals.go.
 var refusals = map[string]refusal{
 	// Permissions.
 	"no-permission":      {Denied, "there is no permission %q"},

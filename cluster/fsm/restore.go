@@ -19,17 +19,17 @@ type Restored struct {
 	Made   time.Time `json:"made"`   // when the backup was created
 	Closed []string  `json:"closed"` // accounts that the restore has disabled, until they are enabled again
 
-	Nodes    []string            `json:"nodes,omitempty" since:"4"`     // members of the lost cluster, in order; the restored node may have one of these names
-	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // the slots of the lost cluster, by label
-	NewOwner bool                `json:"new_owner,omitempty" since:"4"` // the restore has replaced the owner certificate
+	Nodes    []string            `json:"nodes,omitempty"`     // members of the lost cluster, in order; the restored node may have one of these names
+	Slots    map[string]LostSlot `json:"slots,omitempty"`     // the slots of the lost cluster, by label
+	NewOwner bool                `json:"new_owner,omitempty"` // the restore has replaced the owner certificate
 
-	Setup LostSetup `json:"setup,omitzero" since:"6"`
+	Setup LostSetup `json:"setup,omitzero"`
 
-	Seq       uint64 `json:"seq,omitempty" since:"7"`       // the number of the last audit entry in the backup
-	Rehearsal bool   `json:"rehearsal,omitempty" since:"7"` // the cluster exists only to rehearse a restore
+	Seq       uint64 `json:"seq,omitempty"`       // the number of the last audit entry in the backup
+	Rehearsal bool   `json:"rehearsal,omitempty"` // the cluster exists only to rehearse a restore
 
-	Dismissed []Dismissal `json:"dismissed,omitempty" since:"4"` // items of the checklist, oldest first
-	Finished  time.Time   `json:"finished,omitzero" since:"4"`   // when no item was open any more
+	Dismissed []Dismissal `json:"dismissed,omitempty"` // items of the checklist, oldest first
+	Finished  time.Time   `json:"finished,omitzero"`   // when no item was open any more
 }
 
 // Restoring holds the parameters for restoring a cluster on one new node. It is not a command, because no cluster exists yet.
@@ -82,25 +82,17 @@ func AfterRestore(s *State, r Restoring, m Meta) (*State, error) {
 
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	next.voidDrilledFiles("", VoidHistory)
-	next.rechecked(ItemCode, ItemPeople)    // the code has opened the backup, and the accounts are disabled
-	if next.Protocol() >= protocolRestore { // the protocol of the restored node, however old the backup is
-		next.Backup.After.NewOwner = r.Owner != nil
-		next.SigningClients = clients
-		next.recordLostCluster(s, r.Node.Name)
-		next.beginChecklist(s, r.Node.Name, r.Keys)
-	}
+	next.rechecked(ItemCode, ItemPeople) // the code has opened the backup, and the accounts are disabled
 
-	if next.Protocol() >= ProtocolSetup {
-		next.Backup.After.Setup = s.lostSetup(r.Destinations)
-	}
-	if next.Protocol() >= ProtocolHistories {
-		next.Backup.After.Seq = LastAuditSeq(s)
-		next.Backup.After.Rehearsal = r.Rehearsal
-	}
-	if next.Protocol() >= ProtocolHSMEvents {
-		next.logLastLosses(s, m)
-	}
+	next.SigningClients = clients
+	next.recordLostCluster(s, r.Node.Name)
+	next.beginChecklist(s, r.Node.Name, r.Keys)
+	next.Backup.After.NewOwner = r.Owner != nil
+	next.Backup.After.Setup = s.lostSetup(r.Destinations)
+	next.Backup.After.Seq = LastAuditSeq(s)
+	next.Backup.After.Rehearsal = r.Rehearsal
 
+	next.logLastLosses(s, m)
 	next.recallDeliveries(s)
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})
@@ -124,15 +116,7 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	same = same && old.Key == r.Node.Key
 
 	if r.Owner != nil {
-		if s.Cluster.Next != nil {
-			s.Cluster.Former = append(slices.Clone(s.Cluster.Former), s.Cluster.Next)
-		}
-		former := append(slices.Clone(s.Cluster.Former), s.Cluster.Owner)
-		s.Cluster.Former = former[max(0, len(former)-maxPast):]
-		s.Cluster.Owner = r.Owner
-		s.Cluster.Next = nil
-		s.Backup.Code.Owner = CertificateHash(r.Owner)
-		s.Backup.Code.Vouch = r.Vouch
+		s.restoreOwner(r)
 	}
 
 	leaving := slices.DeleteFunc(sorted(s.Nodes), func(n string) bool { return n == name && same })
@@ -153,6 +137,33 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	}
 	s.Nodes = with(s.Nodes, name, node)
 
+	s.putSlotsBack(slots)
+	s.Removed = removed
+	s.Accounts = accounts // with their roles for those slots
+
+	s.dropWaiting(m)
+
+	s.Cluster.Generation = r.Generation
+	s.Forced = append(slices.Clone(s.Forced), f)
+	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]
+	return nil
+}
+
+// restoreOwner replaces the owner certificate that is lost.
+func (s *State) restoreOwner(r Restoring) {
+	if s.Cluster.Next != nil {
+		s.Cluster.Former = append(slices.Clone(s.Cluster.Former), s.Cluster.Next)
+	}
+	former := append(slices.Clone(s.Cluster.Former), s.Cluster.Owner)
+	s.Cluster.Former = former[max(0, len(former)-maxPast):]
+	s.Cluster.Owner = r.Owner
+	s.Cluster.Next = nil
+	s.Backup.Code.Owner = CertificateHash(r.Owner)
+	s.Backup.Code.Vouch = r.Vouch
+}
+
+// putSlotsBack brings back the slots that have lost their last token with the other nodes.
+func (s *State) putSlotsBack(slots map[string]Slot) {
 	for _, label := range sorted(slots) {
 		lost := slots[label]
 		slot, stays := s.Slots[label]
@@ -165,10 +176,10 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 		slot.Former = lost.Former // tokens that the restore loses become vacancies, not former tokens
 		s.Slots = with(s.Slots, label, slot)
 	}
+}
 
-	s.Removed = removed
-	s.Accounts = accounts // with their roles for those slots
-
+// dropWaiting drops all that has waited for the nodes and people of the lost cluster.
+func (s *State) dropWaiting(m Meta) {
 	for _, id := range sorted(s.Packages) {
 		if m.Time.Before(s.Packages[id].Expires) {
 			s.Packages = without(s.Packages, id)
@@ -179,10 +190,6 @@ func (s *State) dropOtherNodes(r Restoring, m Meta) error {
 	s.Approvals = nil
 	s.Lease = Lease{}
 	s.Notices = s.Notices.afterRestore(m.Time)
-	s.Cluster.Generation = r.Generation
-	s.Forced = append(slices.Clone(s.Forced), f)
-	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]
-	return nil
 }
 
 // endActs ends the acts that were running when the node named from created the backup, including the backup itself.

@@ -90,11 +90,10 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 		if !listed { // the key was so new that no node had reported it
 			k.Label = clipTo(f.Label, maxKeyLabel)
 		}
-		if s.Protocol() >= ProtocolExpected {
-			s.Spare(&f.Latest)
-			k.Latest = f.Latest
-			k.Label = cmp.Or(f.Latest.Label, k.Label)
-		}
+
+		s.Spare(&f.Latest)
+		k.Latest = f.Latest
+		k.Label = cmp.Or(f.Latest.Label, k.Label)
 
 		k.Stored = clipTo(f.Stored, maxText)
 		k.Uploaded = f.Uploaded

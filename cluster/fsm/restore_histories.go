@@ -10,9 +10,6 @@ import (
 // which backup continues which. Dates do not: each history has its own newest file. This file has that rule, and the command with which
 // a node corrects the keys that a restore waits for, once it has read a backup that the restored state does not include.
 
-// ProtocolHistories is the protocol since which a restore records where it has begun, and what other backups say about its keys.
-const ProtocolHistories = 7
-
 const restoreExpect = "restore.expect"
 
 // Includes reports whether the history of s has passed through a backup of its cluster. The arguments are the backup's generation, and

@@ -31,8 +31,10 @@ func (s *State) admitRestoredKeys(p *Package, m Meta) error {
 		if ordered && !wanted[fp] {
 			return refuse("backup-destroyed", clip(fp), p.Slot)
 		}
-		if ordered && s.Protocol() < ProtocolExpected {
-			s.Destroyed = without(s.Destroyed, d.Name())
+		if s.replays(packagesEndDestructions) {
+			if ordered {
+				s.Destroyed = without(s.Destroyed, d.Name())
+			}
 		}
 	}
 
@@ -65,7 +67,7 @@ func (p Package) Revives(d Destruction) bool {
 
 // restoring reports whether a node is bringing a destroyed key back, so that the copy there must not be destroyed yet.
 func (s *State) restoring(d Destruction, node string) bool {
-	if s.Protocol() < ProtocolExpected {
+	if s.replays(packagesEndDestructions) {
 		return false
 	}
 	for _, p := range s.Packages {
@@ -78,7 +80,10 @@ func (s *State) restoring(d Destruction, node string) bool {
 
 // revived returns the destruction orders of the keys that a package from a backup brings back.
 func (s *State) revived(p Package) (orders []Destruction) {
-	if p.Backup == nil || s.Protocol() < ProtocolExpected {
+	if s.replays(packagesEndDestructions) {
+		return nil
+	}
+	if p.Backup == nil {
 		return nil
 	}
 	for _, fp := range p.Backup.Destroyed {

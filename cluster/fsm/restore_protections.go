@@ -10,9 +10,6 @@ import (
 // A restored key is to have the protections that it had: a token that is guarded as well as one that had it, and its seal. This file
 // records them, and says where a key may go.
 
-// ProtocolProtections is the first protocol in which a restore records the protections of keys, and the access to slots.
-const ProtocolProtections = 7
-
 // addProtections completes the records of a slot's keys, in place. It keeps what an unfinished restore has recorded.
 func (s *State) addProtections(label string, keys map[string]LostKey) {
 	for fp, k := range keys {

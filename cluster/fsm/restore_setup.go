@@ -8,11 +8,6 @@ import (
 // A backup does not have what was set up on the machines themselves: the protection of node keys, and the configuration and secrets of
 // backup destinations and notification recipients. A restore records what the lost cluster had, so that the checklist can ask for it.
 
-// ProtocolSetup is the first protocol in which a restore records a LostSetup, and its checklist has setupItems.
-const ProtocolSetup = 6
-
-var setupItems = []string{ItemProtection, ItemDestinations, ItemRecipients, ItemCRLs}
-
 // A LostSetup is what the machines of a lost cluster had, and no backup brings back.
 type LostSetup struct {
 	Protectors   map[string]string       `json:"protectors,omitempty"`   // by node: what protected its node key, unless that was a plain file

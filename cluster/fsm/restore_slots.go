@@ -17,14 +17,14 @@ type LostSlot struct {
 	Module string             `json:"module"`
 	Keys   map[string]LostKey `json:"keys,omitempty"` // by fingerprint: those of all nodes, except keys that were to be destroyed
 
-	Later    bool   `json:"later,omitempty" since:"7"`      // the restored backup lacks the slot, and another one has it
-	Isolated bool   `json:"isolated,omitempty" since:"7"`   // with Later: it was isolated, so its keys stay hidden until it is created
-	AsOf     uint64 `json:"as_of,omitempty" since:"7"`      // the last audit entry of a later backup that has decided which keys are wanted
-	AsOfHash string `json:"as_of_hash,omitempty" since:"7"` // the hash of that entry
+	Later    bool   `json:"later,omitempty"`      // the restored backup lacks the slot, and another one has it
+	Isolated bool   `json:"isolated,omitempty"`   // with Later: it was isolated, so its keys stay hidden until it is created
+	AsOf     uint64 `json:"as_of,omitempty"`      // the last audit entry of a later backup that has decided which keys are wanted
+	AsOfHash string `json:"as_of_hash,omitempty"` // the hash of that entry
 
-	Access   LostAccess `json:"access,omitzero" since:"7"`
-	Accepted []string   `json:"accepted,omitempty" since:"7"` // identifies the wider access that a person has accepted
-	Creating []string   `json:"creating,omitempty" since:"7"` // nodes that have begun to create a token for the custodians
+	Access   LostAccess `json:"access,omitzero"`
+	Accepted []string   `json:"accepted,omitempty"` // identifies the wider access that a person has accepted
+	Creating []string   `json:"creating,omitempty"` // nodes that have begun to create a token for the custodians
 }
 
 // A LostKey is a key that the lost cluster had.
@@ -37,14 +37,14 @@ type LostKey struct {
 	Stored    string `json:"stored,omitempty"`    // or in this one, as far as the lost cluster knew: "destination/file"
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 
-	Latest LatestCopy `json:"latest,omitzero" since:"5"`
+	Latest LatestCopy `json:"latest,omitzero"`
 
-	Offered bool `json:"offered,omitempty" since:"7"`  // only another history has it, so a person decides whether to restore it
-	GivenUp bool `json:"given_up,omitempty" since:"7"` // a later backup says that the cluster had destroyed or removed it
+	Offered bool `json:"offered,omitempty"`  // only another history has it, so a person decides whether to restore it
+	GivenUp bool `json:"given_up,omitempty"` // a later backup says that the cluster had destroyed or removed it
 
-	Guard  string       `json:"guard,omitempty" since:"7"`  // Manual or Shared: the mode of the least protected token that had it; else empty
-	Only   List[string] `json:"only,omitzero" since:"7"`    // the nodes that had it, if it was not copied automatically and others lacked it
-	Sealed bool         `json:"sealed,omitempty" since:"7"` // it was non-extractable, or about to become so for its client; see SealOrder
+	Guard  string       `json:"guard,omitempty"`  // Manual or Shared: the mode of the least protected token that had it; else empty
+	Only   List[string] `json:"only,omitzero"`    // the nodes that had it, if it was not copied automatically and others lacked it
+	Sealed bool         `json:"sealed,omitempty"` // it was non-extractable, or about to become so for its client; see SealOrder
 }
 
 // A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
@@ -56,11 +56,11 @@ type LatestCopy struct {
 	Outdated bool   `json:"outdated,omitempty"` // the uploaded backup has only an earlier edition
 	Secret   bool   `json:"secret,omitempty"`   // it is a secret key, so no other key may have its label
 
-	Label string `json:"label,omitempty" since:"7"` // CKA_LABEL; empty unless the state has both names exactly
-	Certs Certs  `json:"certs,omitempty" since:"7"` // identifies its certificates
+	Label string `json:"label,omitempty"` // CKA_LABEL; empty unless the state has both names exactly
+	Certs Certs  `json:"certs,omitempty"` // identifies its certificates
 
-	ProtectedSince time.Time `json:"protected_since,omitzero" since:"7"` // see Held; zero unless a key domain protected all copies
-	Born           bool      `json:"born_protected,omitempty" since:"7"` // likewise
+	ProtectedSince time.Time `json:"protected_since,omitzero"` // see Held; zero unless a key domain protected all copies
+	Born           bool      `json:"born_protected,omitempty"` // likewise
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
@@ -80,7 +80,7 @@ func (s *State) recordLostCluster(lost *State, node string) {
 		slot := s.Slots[label]
 		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })
 		slot.Vacant = vacated.Vacant
-		if len(slot.Seats) == 0 || (len(slot.Custody) == 0 && s.Protocol() >= ProtocolProtections) {
+		if len(slot.Seats) == 0 || len(slot.Custody) == 0 {
 			slot.Custody = vacated.Custody
 		}
 		s.Slots = with(s.Slots, label, slot)
@@ -90,11 +90,9 @@ func (s *State) recordLostCluster(lost *State, node string) {
 		}
 
 		record := LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)}
-		if s.Protocol() >= ProtocolProtections {
-			record.Access = LostAccessOf(lost, label)
-			lost.addProtections(label, record.Keys)
-			s.orderLostSeals(label, nil, record.Keys)
-		}
+		record.Access = LostAccessOf(lost, label)
+		lost.addProtections(label, record.Keys)
+		s.orderLostSeals(label, nil, record.Keys)
 		after.Slots = with(after.Slots, label, record)
 	}
 }

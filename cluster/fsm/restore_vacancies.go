@@ -85,7 +85,10 @@ func (s Slot) vacancyOf(node string) (Vacancy, bool) {
 // vacancy, because the nodes that had the slot are still expected.
 func (s *State) standsIn(slot Slot, node string) bool {
 	_, own := slot.vacancyOf(node)
-	return s.Protocol() >= ProtocolSetup && s.Unfinished() && !own && len(without(slot.Seats, node)) == 0 && slices.Contains(s.Backup.After.Nodes, node)
+	if s.replays(noStandIns) {
+		return false
+	}
+	return s.Unfinished() && !own && len(without(slot.Seats, node)) == 0 && slices.Contains(s.Backup.After.Nodes, node)
 }
 
 // fillVacancy ends the vacancy that the token of a node takes, if there is one.
@@ -120,7 +123,10 @@ func (s *State) inheritVacancy(slot *Slot, seat *Seat) {
 // beginCreation notes that a node may create a token for the custodians of a lost one. The note outlasts the act, because the node may stop
 // before it has reported the token.
 func (s *State) beginCreation(c *BeginAct, node string) {
-	if c.Act != slotCreate || c.Mode != Manual || s.Protocol() < ProtocolProtections {
+	if s.replays(protectionsLostInRestore) {
+		return
+	}
+	if c.Act != slotCreate || c.Mode != Manual {
 		return
 	}
 
@@ -156,7 +162,10 @@ func (s *State) forgetSplits(slot *Slot) {
 	slot.forget()
 
 	_, kept := slot.Generation(newest.Generation)
-	if some && !kept && slot.lacksSharedToken() && s.Unfinished() && s.Protocol() >= ProtocolProtections {
+	if s.replays(protectionsLostInRestore) {
+		return
+	}
+	if some && !kept && slot.lacksSharedToken() && s.Unfinished() {
 		slot.Custody = append(slot.Custody, newest)
 	}
 }

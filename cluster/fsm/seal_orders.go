@@ -11,9 +11,6 @@ import (
 // To seal a key is to make it non-extractable. That is final, so a node does it only by an order. This file creates, keeps and withdraws
 // those orders. Package sealing decides when their conditions are met.
 
-// ProtocolSeals is the first protocol that stores the orders to seal.
-const ProtocolSeals = 7
-
 // keptSeals is the size of State.Seals above which a new order drops those of the keys that the cluster no longer knows.
 const keptSeals = 10_000
 
@@ -105,7 +102,11 @@ func (s *State) trackSeals(before *State, cmd Command, m Meta) {
 	s.recallDeliveries(before)
 
 	_, upgrades := cmd.(*SetNode)
-	if s.Protocol() < ProtocolSeals || (before.Protocol() < ProtocolSeals && !upgrades) { // see trackKeys
+	if s.replays(sealOrdersUnrecorded) {
+		return
+	}
+	first := before.replays(sealOrdersUnrecorded)
+	if first && !upgrades { // see trackKeys
 		return
 	}
 
@@ -129,7 +130,7 @@ func (s *State) trackSeals(before *State, cmd Command, m Meta) {
 		s.trackSealingClients(before, m)
 	}
 
-	if before.Protocol() < ProtocolSeals { // the keys that wait get their orders
+	if first { // the keys that wait get their orders
 		for _, label := range sorted(s.Slots) {
 			s.storeSealsOfSlot(s, label, m)
 		}
@@ -279,7 +280,7 @@ func (s *State) sealedForClient(label, fp string) bool {
 
 // orderSealsAgain orders keys to be sealed once they are restored. One token suffices, because the cluster may have no other any more.
 func (s *State) orderSealsAgain(label string, prints []string, by string, now time.Time) {
-	if s.Protocol() < ProtocolSeals {
+	if s.replays(sealOrdersUnrecorded) {
 		return
 	}
 

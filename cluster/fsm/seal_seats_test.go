@@ -17,8 +17,4 @@ func TestSeatRemembersThatItCannotSeal(t *testing.T) {
 	if unable := s.Slots["payments"].UnableToSeal(); !slices.Equal(unable, []string{"node1"}) {
 		t.Errorf("%v cannot seal keys, want node1", unable)
 	}
-
-	if need := protocol(known); need != ProtocolSeals {
-		t.Errorf("the report needs protocol %d, want %d", need, ProtocolSeals)
-	}
 }

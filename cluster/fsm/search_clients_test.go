@@ -18,7 +18,7 @@ var clientMoves = []generator{
 		}
 	}},
 	{"close signing client", onClients, func(w *world, add adder) {
-		if c, there := w.s.SigningClients["named"]; there && !c.Suspended && w.s.Protocol() >= ProtocolClosing {
+		if c, there := w.s.SigningClients["named"]; there && !c.Suspended && w.s.Protocol() >= MinProtocol {
 			add(c.Name, sends(&CloseSigningClient{Name: c.Name, Slot: c.Slot}))
 		}
 	}},

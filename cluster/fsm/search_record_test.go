@@ -13,7 +13,7 @@ import (
 
 var recordMoves = []generator{
 	{"switch the record", onClients, func(w *world, add adder) {
-		if len(w.s.SigningClients) == 0 || w.s.Protocol() < ProtocolUses {
+		if len(w.s.SigningClients) == 0 || w.s.Protocol() < MinProtocol {
 			return
 		}
 

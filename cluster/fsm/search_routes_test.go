@@ -52,7 +52,7 @@ var knownRoutes = []knownRoute{
 	{"approver creates the requester", "bare,guide,security", clientSigns, "create account", []replacement{
 		{"reach.go", " || s.makesRequester(r, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
-		{"accounts.go", `case name != "" && `, `case name != "" && other != accountReset && `}}},
+		{"accounts.go", `case name != "":`, `case name != "" && other != accountReset:`}}},
 	{"token that people bring", "bare,none,crypto", knowsCode, "take over", []replacement{
 		{"slots.go", "seat.Adopted = s.adopted(c.Slot, seat, old, m)", ""}}},
 	{"one token on two nodes", "known,none,crypto", opensUnattended, "take over", []replacement{withoutSharing}},
@@ -68,7 +68,7 @@ func (k knownRoute) shortest(s *search) route {
 	})
 }
 
-// While a member speaks protocol 3, the state machine decides as it was released, and all of these routes are open in it.
+// In a log of protocol 3, the state machine decides as it was released, and all of these routes are open in it.
 func TestSearchFindsOldRoutes(t *testing.T) {
 	states := 0
 	for _, k := range knownRoutes {

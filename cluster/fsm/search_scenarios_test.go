@@ -191,7 +191,7 @@ func (sc scenario) start(t *testing.T) world {
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
 	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) &&
 		u.addClient("tests", test, nil, KeyKinds()...))
-	if sc.protocol >= ProtocolClosing && slices.Contains(sc.policies.acts, "signing.add") { // elsewhere their policies could hide routes
+	if sc.protocol >= MinProtocol && slices.Contains(sc.policies.acts, "signing.add") { // elsewhere their policies could hide routes
 		must(u.addClosedClient(releaseClient, prints[root]) && u.addClosedClient("nightly", "web"))
 	}
 	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))

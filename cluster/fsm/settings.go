@@ -14,8 +14,8 @@ type Settings struct {
 	PackageLife int    `json:"package_life,omitempty"` // hours in which a package can be imported
 	Notice      string `json:"notice,omitempty"`       // for whoever is about to log in
 
-	RequirePasskey bool `json:"require_passkey,omitempty" since:"7"` // WebConf wants a passkey or a certificate instead of a password
-	Offline        bool `json:"offline,omitempty" since:"7"`         // the cluster is an offline machine: see settings_offline.go
+	RequirePasskey bool `json:"require_passkey,omitempty"` // WebConf wants a passkey or a certificate instead of a password
+	Offline        bool `json:"offline,omitempty"`         // the cluster is an offline machine: see settings_offline.go
 
 	Set     time.Time `json:"set,omitzero"` // when they were changed last
 	By      string    `json:"by,omitempty"`
@@ -166,8 +166,8 @@ type SetSettings struct {
 	PackageLife int    `json:"package_life,omitempty"`
 	Notice      string `json:"notice,omitempty"`
 
-	RequirePasskey bool `json:"require_passkey,omitempty" since:"7"`
-	Offline        bool `json:"offline,omitempty" since:"7"`
+	RequirePasskey bool `json:"require_passkey,omitempty"`
+	Offline        bool `json:"offline,omitempty"`
 }
 
 func (c *SetSettings) Kind() string { return "settings.set" }

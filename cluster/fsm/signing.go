@@ -29,29 +29,29 @@ type SigningClient struct {
 
 	Signed map[string]Signed `json:"signed,omitempty"` // its signatures so far, by node
 
-	Suspended bool `json:"suspended,omitempty" since:"4"` // it is closed
+	Suspended bool `json:"suspended,omitempty"` // it is closed
 
-	SuspendedBy Event `json:"suspended_by,omitempty" since:"5"` // what has closed it: "closed" for a person or the end of a period; a restore if it is empty
+	SuspendedBy Event `json:"suspended_by,omitempty"` // what has closed it: "closed" for a person or the end of a period; a restore if it is empty
 
-	OpenUntil time.Time    `json:"open_until,omitzero" since:"7"` // when its period ends, or it was closed on purpose; absent if it has no end
-	Switched  ClientSwitch `json:"switched,omitzero" since:"7"`   // who has last opened or closed it; absent after an event such as a restore
+	OpenUntil time.Time    `json:"open_until,omitzero"` // when its period ends, or it was closed on purpose; absent if it has no end
+	Switched  ClientSwitch `json:"switched,omitzero"`   // who has last opened or closed it; absent after an event such as a restore
 
-	NewKeys string `json:"new_keys,omitempty" since:"5"` // the purpose of the keys that it creates; if empty, the strictest of Uses that the slot allows
+	NewKeys string `json:"new_keys,omitempty"` // the purpose of the keys that it creates; if empty, the strictest of Uses that the slot allows
 
-	Record bool `json:"record,omitempty" since:"7"` // each use of a key gets an audit entry, which the node stores before it answers
+	Record bool `json:"record,omitempty"` // each use of a key gets an audit entry, which the node stores before it answers
 
-	Version uint64 `json:"version,omitempty" since:"4"` // changes with its slot, keys and limits; 0 if an earlier release added it
+	Version uint64 `json:"version,omitempty"` // changes with its slot, keys and limits; 0 if an earlier release added it
 
-	Rights []string `json:"rights,omitempty" since:"4"` // what it may do: see ClientRights; if empty, it may only sign
+	Rights []string `json:"rights,omitempty"` // what it may do: see ClientRights; if empty, it may only sign
 
-	PKCS11  bool           `json:"pkcs11,omitempty" since:"4"` // it uses the PKCS#11 module, and has neither Token nor Certificate
-	Code    EnrollmentCode `json:"code,omitzero" since:"4"`    // the last code of a PKCS#11 client
-	Machine Machine        `json:"machine,omitzero" since:"4"` // of a PKCS#11 client that has enrolled
+	PKCS11  bool           `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and has neither Token nor Certificate
+	Code    EnrollmentCode `json:"code,omitzero"`    // the last code of a PKCS#11 client
+	Machine Machine        `json:"machine,omitzero"` // of a PKCS#11 client that has enrolled
 
-	Contacts map[string]Contact `json:"contacts,omitempty" since:"4"` // by node
+	Contacts map[string]Contact `json:"contacts,omitempty"` // by node
 
-	Replicas bool         `json:"replicas,omitempty" since:"5"` // any number of copies of the program share its credential; this never changes
-	Copies   []ClientCopy `json:"copies,omitempty" since:"5"`   // the copies of a client for replicas; where the client is shown with its state, only those in contact
+	Replicas bool         `json:"replicas,omitempty"` // any number of copies of the program share its credential; this never changes
+	Copies   []ClientCopy `json:"copies,omitempty"`   // the copies of a client for replicas; where the client is shown with its state, only those in contact
 
 	OnNodes bool                 `json:"on_nodes,omitempty" since:"8"` // it runs on each node of its slot, and Code.Hash is that of its PIN; this never changes
 	SlotID  int                  `json:"slot_id,omitempty" since:"8"`  // of a client on the nodes: the number of its token in the PKCS#11 module
@@ -99,7 +99,7 @@ const signingAdd = "signing.add"
 type AddSigningClient struct {
 	Client SigningClient `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
 
-	Closed bool `json:"closed,omitempty" since:"7"` // it cannot use keys until it is opened
+	Closed bool `json:"closed,omitempty"` // it cannot use keys until it is opened
 }
 
 func (c *AddSigningClient) Kind() string { return signingAdd }
@@ -201,7 +201,7 @@ func (c SigningClient) checkTerms() error {
 
 // allowed runs before policies are checked, so that nobody gets a token for a request that would fail.
 func (c *AddSigningClient) allowed(s *State, m Meta) error {
-	if s.Protocol() < ProtocolPurposes {
+	if s.replays(clientsCheckedLate) {
 		return nil
 	}
 	return c.apply(s.scratchCopy(), m)
@@ -259,7 +259,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 		p.Code.Until = m.Time.Add(CodeLife)
 	}
 
-	if s.Protocol() >= 4 {
+	if !s.replays(clientsLackVersion) {
 		p.Version = s.Index
 	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
@@ -281,7 +281,7 @@ func (s *State) mayLetSign(p SigningClient, actor Actor) error {
 }
 
 // ResumeSigningClient opens a client that a restore or a forced recovery has closed. It needs the same approvals as adding it. From
-// ProtocolClosing on, nodes send OpenSigningClient instead.
+// protocol 7 on, nodes send OpenSigningClient instead.
 type ResumeSigningClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
@@ -358,9 +358,9 @@ type ReportSigned struct {
 	Since  time.Time   `json:"since"` // the time of the first signature
 	Keys   []SignedKey `json:"keys"`
 
-	Decrypted bool `json:"decrypted,omitempty" since:"4"` // it counts decryptions, not signatures
+	Decrypted bool `json:"decrypted,omitempty"` // it counts decryptions, not signatures
 
-	Operation string `json:"operation,omitempty" since:"5"` // or else what it counts, such as Encryptions
+	Operation string `json:"operation,omitempty"` // or else what it counts, such as Encryptions
 }
 
 // The values of ReportSigned.Operation.

@@ -23,9 +23,9 @@ type ChangeSigningClient struct {
 	Until     time.Time `json:"until"`
 	PerMinute int       `json:"per_minute"`
 	Replaces  uint64    `json:"replaces"` // the version that its author saw
-	Rights    []string  `json:"rights,omitempty" since:"4"`
-	NewKeys   string    `json:"new_keys,omitempty" since:"5"`
-	Record    bool      `json:"record,omitempty" since:"7"`
+	Rights    []string  `json:"rights,omitempty"`
+	NewKeys   string    `json:"new_keys,omitempty"`
+	Record    bool      `json:"record,omitempty"`
 	Owner     string    `json:"owner,omitempty" since:"8"`
 }
 
@@ -114,7 +114,10 @@ func (c *ChangeSigningClient) addedAccess(s *State, _ Meta) []access.Change {
 func (s *State) loosensNewKeys(before, after SigningClient) bool {
 	was, _ := s.NewKeyPurpose(before)
 	is, allowed := s.NewKeyPurpose(after)
-	return s.Protocol() >= ProtocolPurposes && after.May(RightCreate) && allowed && stricterUse(heldUse(is), heldUse(was)) != heldUse(is)
+	if s.replays(reportsSetPurposes) {
+		return false
+	}
+	return after.May(RightCreate) && allowed && stricterUse(heldUse(is), heldUse(was)) != heldUse(is)
 }
 
 // covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.

@@ -16,9 +16,6 @@ const (
 	signingClose  = "signing.close"
 	signingResume = "signing.resume"
 
-	// ProtocolClosing is the first protocol in which people close clients, and open them for a period.
-	ProtocolClosing = 7
-
 	// MaxPeriod is the longest time for which a client can be opened, unless it is opened without an end.
 	MaxPeriod = 30 * 24 * time.Hour
 

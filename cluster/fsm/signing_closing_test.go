@@ -182,13 +182,3 @@ func TestOpeningWithoutEndIsWiderThanBeforeRestore(t *testing.T) {
 		}
 	}
 }
-
-func TestClosingWaitsForUpgrade(t *testing.T) {
-	s := clientsBase(t)
-	old := s.Nodes["node1"]
-	old.Protocol = ProtocolClosing - 1
-	s.Nodes = with(s.Nodes, "node1", old)
-	for _, cmd := range []Command{closes("ci").cmd, opening(s, "ci", 60), &AddSigningClient{Client: testClient("ci"), Closed: true}} {
-		wantCode(t, s.Follows(cmd), Upgrade)
-	}
-}

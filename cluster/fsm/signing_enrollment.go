@@ -28,7 +28,7 @@ type EnrollmentCode struct {
 	Hash  string    `json:"hash,omitempty"` // SHA-256 of its secret; not in responses
 	Until time.Time `json:"until,omitzero"` // when it expires; absent if an event such as a restore has ended it
 	Used  bool      `json:"used,omitempty"`
-	By    string    `json:"by,omitempty" since:"5"` // who has created it; absent for the client's first one
+	By    string    `json:"by,omitempty"` // who has created it; absent for the client's first one
 }
 
 // Works reports whether a machine can enroll with the code.
@@ -45,7 +45,7 @@ type Machine struct {
 	Previous    MachineCertificate `json:"previous,omitzero"`  // works until the next renewal
 	Renewals    []time.Time        `json:"renewals,omitempty"` // the last one, and those of the day before it
 
-	NodeKeys []string `json:"node_keys,omitempty" since:"5"` // "key@address" of the nodes that a credential for replicas names
+	NodeKeys []string `json:"node_keys,omitempty"` // "key@address" of the nodes that a credential for replicas names
 }
 
 // A MachineCertificate is a TLS certificate of a PKCS#11 client.
@@ -154,7 +154,7 @@ type RenewClient struct {
 	From        string             `json:"from"` // the hash of the certificate with which the machine asks; it stays valid
 	Certificate MachineCertificate `json:"certificate"`
 
-	Code string `json:"code,omitempty" since:"5"` // the hash of the enrollment code that a client for replicas needs for this
+	Code string `json:"code,omitempty"` // the hash of the enrollment code that a client for replicas needs for this
 }
 
 func (c *RenewClient) Kind() string { return "signing.renew" }
@@ -264,7 +264,7 @@ func (c *IssueClientCode) apply(s *State, m Meta) error {
 	}
 
 	p.Version = s.Index
-	if s.Protocol() >= protocolCredentials {
+	if !s.replays(credentialsOutliveEvents) {
 		p.Code.By = m.Actor.String()
 	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)

@@ -91,20 +91,6 @@ func TestEnrollment(t *testing.T) {
 		t.Errorf("the person who adds a client decides about its machine or its code's end: %+v", c)
 	}
 
-	t.Run("an older node", func(t *testing.T) {
-		old := *base
-		n := base.Nodes["node1"]
-		n.Protocol = 3
-		old.Nodes = with(old.Nodes, "node1", n)
-		decrypts := testClient("web")
-		decrypts.Rights = []string{RightDecrypt}
-		for _, cmd := range []Command{
-			add.cmd, &AddSigningClient{Client: decrypts}, enrolls("app").cmd, renews("app").cmd, newCode("app", "payments"), &ReportContacts{},
-		} {
-			wantCode(t, old.Follows(cmd), Upgrade)
-		}
-	})
-
 	t.Run("a restore", func(t *testing.T) {
 		resume := step{"node9", anna, &ResumeSigningClient{Name: "app", Slot: "payments"}}
 		on9 := func(st step) step { return step{"node9", Actor{Kind: ByNode, Name: "node9"}, st.cmd} }
@@ -147,18 +133,6 @@ func TestGrantingRights(t *testing.T) {
 	}
 	s = play(t, s, grant(RightAES), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
 	wantReason(t, RightWrap, s, grant(RightAES, RightWrap), "needs-approval")
-
-	mixed := *s
-	n := s.Nodes["node1"]
-	n.Protocol = 5
-	mixed.Nodes = with(mixed.Nodes, "node1", n)
-	for _, cmd := range []Command{
-		&AddSigningClient{Client: pkcs11Client("disk", RightDerive)},
-		grant(RightAES, RightWrap).cmd,
-		&ReportSigned{Operation: Wrappings},
-	} {
-		wantCode(t, mixed.Follows(cmd), Upgrade)
-	}
 }
 
 // A client changes its own keys in its own slot, each change with its right, and never where people would have to approve.

@@ -9,9 +9,6 @@ import (
 // A PKCS#11 client can set CKA_MODIFIABLE=false on a new key pair. This file orders the nodes to do that on their tokens.
 
 const (
-	// ProtocolFreeze is the first protocol in which clients can make a key pair unmodifiable.
-	ProtocolFreeze = 5
-
 	// FreezeWithin limits freezing to new keys. A frozen key cannot be made non-extractable, so a client must not freeze the keys of others.
 	FreezeWithin = 15 * time.Minute
 

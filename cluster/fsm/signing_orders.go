@@ -20,9 +20,6 @@ const (
 	certificateChange = "certificate.change"
 	actOrderRefused   = "certificate.refuse"
 
-	// ProtocolJudged is the first protocol in which each node judges an order for its own token.
-	ProtocolJudged = 5
-
 	// MaxOrdered bounds a certificate in an order. A node's orders are in one record of a snapshot, so their sum is bounded too.
 	MaxOrdered    = 16 << 10
 	maxOrderBytes = MaxCommand
@@ -43,11 +40,11 @@ type CertificateOrder struct {
 	Key   string `json:"key,omitempty"`   // fingerprint of the key that it belongs to; a node that lacks the key gets both together
 	Index uint64 `json:"index,omitempty"` // set by apply
 
-	ByClient bool `json:"by_client,omitempty" since:"5"` // a client stores it; set by apply
+	ByClient bool `json:"by_client,omitempty"` // a client stores it; set by apply
 
-	Client string `json:"client,omitempty" since:"5"` // whose order it is, so that each node can judge it; set by apply
-	Node   string `json:"node,omitempty" since:"5"`   // that has judged it for its own token; set by apply
-	Adds   bool   `json:"adds,omitempty" since:"5"`   // no node had the certificate before
+	Client string `json:"client,omitempty"` // whose order it is, so that each node can judge it; set by apply
+	Node   string `json:"node,omitempty"`   // that has judged it for its own token; set by apply
+	Adds   bool   `json:"adds,omitempty"`   // no node had the certificate before
 }
 
 // OrderCertificate has nodes store, rename or remove a certificate. It replaces earlier orders for the same one.
@@ -58,7 +55,7 @@ type OrderCertificate struct {
 	SHA256 string           `json:"sha256"`
 	Order  CertificateOrder `json:"order"`
 
-	Keep *RemovedCertificate `json:"keep,omitempty" since:"5"` // set if the order takes the certificate from Order.Key
+	Keep *RemovedCertificate `json:"keep,omitempty"` // set if the order takes the certificate from Order.Key
 }
 
 func (c *OrderCertificate) Kind() string               { return "certificate.order" }
@@ -86,13 +83,18 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	}
 
 	order := c.Order
-	order.ByClient = len(order.DER) > 0 && act.Actor.Kind == ByClient && s.Protocol() >= ProtocolRemoved
+	order.ByClient = len(order.DER) > 0 && act.Actor.Kind == ByClient
+	if s.replays(clientCertificatesUnmarked) {
+		order.ByClient = false
+	}
 	order.Index = s.Index
 	order.Client = ""
 	order.Node = ""
-	if act.Actor.Kind == ByClient && s.Protocol() >= ProtocolJudged {
-		order.Client = act.Actor.Name
-		order.Node = m.Node
+	if !s.replays(ordersOmitClient) {
+		if act.Actor.Kind == ByClient {
+			order.Client = act.Actor.Name
+			order.Node = m.Node
+		}
 	}
 
 	for _, node := range c.Nodes {
@@ -137,7 +139,7 @@ type ReportOrders struct {
 	Slot string   `json:"slot"`
 	Done []uint64 `json:"done"` // their indexes
 
-	Refused []RefusedOrder `json:"refused,omitempty" since:"5"`
+	Refused []RefusedOrder `json:"refused,omitempty"`
 }
 
 // A RefusedOrder is one that would have changed the certificates of a key which its client may not use.
@@ -285,14 +287,14 @@ func (s *State) claimant(slot string, claims []string, now time.Time) (Act, bool
 	return Act{}, false
 }
 
-// protocolKeptNames is the first protocol in which keepsNames applies.
-const protocolKeptNames = 7
-
 // keepsNames reports whether an act holds its claims until it ends, however long that takes: its token may already have a key with those
 // names. A PKCS#11 client must be able to repeat its call on another node, so its claims expire.
 func (s *State) keepsNames(act Act) bool {
 	byPerson := act.Actor.Kind == ByAccount || act.Actor.Kind == ByConsole
-	return byPerson && slices.Contains([]string{keyCreate, keyImport, keyRename}, act.Act) && s.Protocol() >= protocolKeptNames
+	if s.replays(nameClaimsExpire) {
+		return false
+	}
+	return byPerson && slices.Contains([]string{keyCreate, keyImport, keyRename}, act.Act)
 }
 
 // claims returns all claims of the act, whether or not an approval covers them.

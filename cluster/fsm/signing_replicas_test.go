@@ -54,11 +54,6 @@ func TestReplicas(t *testing.T) {
 		https := testClient("web")
 		https.Replicas = true
 		wantCode(t, (&AddSigningClient{Client: https}).validate(), Invalid)
-		old := *enrolled
-		n := enrolled.Nodes["node1"]
-		n.Protocol = 4
-		old.Nodes = with(old.Nodes, "node1", n)
-		wantCode(t, old.Follows(add), Upgrade)
 	})
 
 	t.Run("a replacement needs a code", func(t *testing.T) {

@@ -53,26 +53,6 @@ func isSecretRight(right string) bool { return right == RightAES || right == Rig
 // isDataKeyRight reports whether a right is for deriving or wrapping a client's own keys.
 func isDataKeyRight(right string) bool { return right == RightDerive || right == RightWrap }
 
-// protocolDataKeys is the first protocol whose clients derive and wrap.
-const protocolDataKeys = 6
-
-// protocolOfRights returns the protocol that all members need before a client can have these rights. It is 0 if they are as old as the
-// field Rights.
-func protocolOfRights(rights []string) int {
-	switch {
-	case slices.Contains(rights, rightSeal):
-		return ProtocolUnmet
-	case slices.ContainsFunc(rights, isDataKeyRight):
-		return protocolDataKeys
-	case slices.ContainsFunc(rights, isSecretRight):
-		return ProtocolSecrets
-	}
-	return 0
-}
-
-// ProtocolSecrets is the first protocol whose clients use secret keys.
-const ProtocolSecrets = 5
-
 // SecretRight returns the right for secret keys of a type, such as "AES 256". It is empty if no client can use them.
 func SecretRight(keyType string) string {
 	switch family, _, _ := strings.Cut(keyType, " "); family {

@@ -11,9 +11,6 @@ import (
 // attributes. See seal_promises.go for what follows from that one.
 
 const (
-	// ProtocolUnmet is the first protocol with State.Unmet.
-	ProtocolUnmet = 6
-
 	// MaxUnmet bounds the attributes of an Unmet.
 	MaxUnmet = 32
 

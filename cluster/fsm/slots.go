@@ -15,18 +15,18 @@ type Slot struct {
 	Custody     []Split         `json:"custody,omitempty"`      // the codes that custodians share, the newest generation last
 	Sync        SyncPolicy      `json:"sync"`                   // how keys get to the nodes that lack them
 
-	Partition Partition `json:"partition,omitzero" since:"3"` // what it is for, and who uses it
+	Partition Partition `json:"partition,omitzero"` // what it is for, and who uses it
 
-	Vacant []Vacancy `json:"vacant,omitempty" since:"4"` // tokens that were lost in a restore and are not replaced yet
-	Former Former    `json:"former,omitzero" since:"4"`  // tokens that have left it
+	Vacant []Vacancy `json:"vacant,omitempty"` // tokens that were lost in a restore and are not replaced yet
+	Former Former    `json:"former,omitzero"`  // tokens that have left it
 
-	Isolated bool              `json:"isolated,omitempty" since:"5"` // only security officers, auditors and accounts whose role names it see it
-	Policies map[string]Policy `json:"policies,omitempty" since:"5"` // its own, by action; they add to those of the cluster
+	Isolated bool              `json:"isolated,omitempty"` // only security officers, auditors and accounts whose role names it see it
+	Policies map[string]Policy `json:"policies,omitempty"` // its own, by action; they add to those of the cluster
 
-	Domain   Domain             `json:"domain,omitzero" since:"5"`    // its key domain: see domains.go
-	Officers map[string]Officer `json:"officers,omitempty" since:"5"` // by node: sealed SO PINs; left out of lists
+	Domain   Domain             `json:"domain,omitzero"`    // its key domain: see domains.go
+	Officers map[string]Officer `json:"officers,omitempty"` // by node: sealed SO PINs; left out of lists
 
-	WrappingKeys []WrappingKey `json:"wrapping_keys,omitempty" since:"6"` // those that it has had, the latest last
+	WrappingKeys []WrappingKey `json:"wrapping_keys,omitempty"` // those that it has had, the latest last
 
 	DeliveryEnded time.Time `json:"delivery_ended,omitzero" since:"8"` // when an application last ceased to get its codes; it may know older ones
 }
@@ -50,58 +50,58 @@ type Seat struct {
 	Generation int `json:"generation,omitempty"` // the generation of the shared code that the token has
 	Next       int `json:"next,omitempty"`       // the generation that it is getting, or may have got before the node stopped
 
-	Waits bool `json:"waits,omitempty" since:"3"` // no keys are copied to or from the token until it is admitted: see slots_guards.go
+	Waits bool `json:"waits,omitempty"` // no keys are copied to or from the token until it is admitted: see slots_guards.go
 
 	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
 	// people have: they may have its SO PIN, or a session that is still open.
-	Adopted bool `json:"adopted,omitempty" since:"4"`
+	Adopted bool `json:"adopted,omitempty"`
 
-	Level    int  `json:"level,omitempty" since:"3"`    // the security level, 1 to 3; 0 if none is set: see slots_levels.go
-	Software bool `json:"software,omitempty" since:"3"` // the node reports that the keys are files, so Level is 1
+	Level    int  `json:"level,omitempty"`    // the security level, 1 to 3; 0 if none is set: see slots_levels.go
+	Software bool `json:"software,omitempty"` // the node reports that the keys are files, so Level is 1
 
-	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // the node reports that the module cannot destroy keys
-	NoSeal    bool `json:"no_seal,omitempty" since:"7"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
+	NoDestroy bool `json:"no_destroy,omitempty"` // the node reports that the module cannot destroy keys
+	NoSeal    bool `json:"no_seal,omitempty"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
 
-	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
+	From List[string] `json:"from,omitzero"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
 
-	OldCode bool `json:"old_code,omitempty" since:"6"` // the manual code was changed on another node, and not here since
+	OldCode bool `json:"old_code,omitempty"` // the manual code was changed on another node, and not here since
 }
 
 // CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
 // become of it. Instants are by the clock of that node.
 type CodeFacts struct {
-	CodeSince   time.Time `json:"code_since,omitzero"`           // when the code was last changed through Keyferry; zero if never
-	CodeRefused bool      `json:"code_refused,omitempty"`        // the token refuses the stored code, which is not tried again
-	Opened      time.Time `json:"opened,omitzero"`               // when the slot was last activated
-	OpenedBy    string    `json:"opened_by,omitempty"`           // who last activated it
-	ClosedBy    string    `json:"closed_by,omitempty" since:"3"` // who has deactivated the slot; empty if it is open, or closed for another reason
-	Kept        bool      `json:"kept,omitempty" since:"3"`      // stored mode: the node has stored the code that people know, and activates the slot with it
-	NoToken     bool      `json:"no_token,omitempty" since:"6"`  // the slot is closed, and the HSM did not show its token at the last attempt
+	CodeSince   time.Time `json:"code_since,omitzero"`    // when the code was last changed through Keyferry; zero if never
+	CodeRefused bool      `json:"code_refused,omitempty"` // the token refuses the stored code, which is not tried again
+	Opened      time.Time `json:"opened,omitzero"`        // when the slot was last activated
+	OpenedBy    string    `json:"opened_by,omitempty"`    // who last activated it
+	ClosedBy    string    `json:"closed_by,omitempty"`    // who has deactivated the slot; empty if it is open, or closed for another reason
+	Kept        bool      `json:"kept,omitempty"`         // stored mode: the node has stored the code that people know, and activates the slot with it
+	NoToken     bool      `json:"no_token,omitempty"`     // the slot is closed, and the HSM did not show its token at the last attempt
 }
 
 // Wrapping is how a token exchanges keys with others, where that is not by ECDH alone.
 type Wrapping struct {
-	Sends       string `json:"sends,omitempty" since:"3"`        // schemes by which it wraps keys for others, separated by spaces; ECDH if empty
-	Opens       string `json:"opens,omitempty" since:"3"`        // schemes by which it unwraps keys from others; ECDH if empty
-	ReceiverRSA string `json:"receiver_rsa,omitempty" since:"3"` // a second statement of receiving keys, for senders that wrap keys with RSA
+	Sends       string `json:"sends,omitempty"`        // schemes by which it wraps keys for others, separated by spaces; ECDH if empty
+	Opens       string `json:"opens,omitempty"`        // schemes by which it unwraps keys from others; ECDH if empty
+	ReceiverRSA string `json:"receiver_rsa,omitempty"` // a second statement of receiving keys, for senders that wrap keys with RSA
 
-	MLDSA string `json:"ml_dsa,omitempty" since:"4"` // types of ML-DSA keys that it has received in its self-test, separated by spaces
+	MLDSA string `json:"ml_dsa,omitempty"` // types of ML-DSA keys that it has received in its self-test, separated by spaces
 
-	Relay string `json:"relay,omitempty" since:"4"` // where it needs the admin token for backups: "software" if that is, "refused" if it cannot help
+	Relay string `json:"relay,omitempty"` // where it needs the admin token for backups: "software" if that is, "refused" if it cannot help
 
-	KeyRing string `json:"key_ring,omitempty" since:"4"` // of a token in a cloud service: nodes with the same one see the same keys
+	KeyRing string `json:"key_ring,omitempty"` // of a token in a cloud service: nodes with the same one see the same keys
 
-	Domain   string `json:"domain,omitempty" since:"5"`    // the check value of the key domain that it has proved to be in
-	NoDomain string `json:"no_domain,omitempty" since:"5"` // or why that has failed
+	Domain   string `json:"domain,omitempty"`    // the check value of the key domain that it has proved to be in
+	NoDomain string `json:"no_domain,omitempty"` // or why that has failed
 
-	Family        string `json:"family,omitempty" since:"6"`          // of devices that can share a wrapping key of their owner
-	WrappingKey   string `json:"wrapping_key,omitempty" since:"6"`    // the ID of the slot's wrapping key, if it has proved to have that
-	NoWrappingKey string `json:"no_wrapping_key,omitempty" since:"6"` // or why that has failed
+	Family        string `json:"family,omitempty"`          // of devices that can share a wrapping key of their owner
+	WrappingKey   string `json:"wrapping_key,omitempty"`    // the ID of the slot's wrapping key, if it has proved to have that
+	NoWrappingKey string `json:"no_wrapping_key,omitempty"` // or why that has failed
 
-	NotSent        string `json:"not_sent,omitempty" since:"7"`        // kinds of keys that it has not exported in its self-test, separated by commas
-	NotReceived    string `json:"not_received,omitempty" since:"7"`    // those that it has not imported
-	NotBackedUp    string `json:"not_backed_up,omitempty" since:"7"`   // those that it has not wrapped and opened again
-	NoCertificates bool   `json:"no_certificates,omitempty" since:"7"` // it has stored no certificate, so its node keeps them
+	NotSent        string `json:"not_sent,omitempty"`        // kinds of keys that it has not exported in its self-test, separated by commas
+	NotReceived    string `json:"not_received,omitempty"`    // those that it has not imported
+	NotBackedUp    string `json:"not_backed_up,omitempty"`   // those that it has not wrapped and opened again
+	NoCertificates bool   `json:"no_certificates,omitempty"` // it has stored no certificate, so its node keeps them
 }
 
 func (w *Wrapping) validate() error {
@@ -150,10 +150,10 @@ type PutSeat struct {
 	Seat Seat   `json:"seat"`           // Node, Since, By, Waits, Adopted, Level and OldCode are set by apply
 	Sync string `json:"sync,omitempty"` // mode of the SyncPolicy of a slot that this makes; empty: ByHand
 
-	Officer Officer `json:"officer,omitzero" since:"5"` // of a token that was created for a domain
+	Officer Officer `json:"officer,omitzero"` // of a token that was created for a domain
 
-	Restrictions *Restrictions `json:"restrictions,omitempty" since:"6"` // for a slot without other tokens
-	WentBack     bool          `json:"went_back,omitempty" since:"6"`    // the node's data is older than the last change of the mode
+	Restrictions *Restrictions `json:"restrictions,omitempty"` // for a slot without other tokens
+	WentBack     bool          `json:"went_back,omitempty"`    // the node's data is older than the last change of the mode
 }
 
 func (c *PutSeat) Kind() string { return "seat.put" }
@@ -248,7 +248,7 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 		}
 	}
 	if seated { // what the other token held was not removed from this one
-		if s.Protocol() >= protocolAccess {
+		if !s.replays(removedTokensForgotten) {
 			slot = s.withSeatRetired(slot, m.Node, m)
 		}
 		s.dropInventory(c.Slot, m.Node)
@@ -282,12 +282,12 @@ type ReportSeat struct {
 	CodeFacts
 	Wrapping
 
-	Software bool `json:"software,omitempty" since:"3"` // its keys are files; false: as it was
+	Software bool `json:"software,omitempty"` // its keys are files; false: as it was
 
-	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // its module cannot destroy keys; false: as it was
-	NoSeal    bool `json:"no_seal,omitempty" since:"7"`    // its module does not enforce CKA_EXTRACTABLE; false: as it was
+	NoDestroy bool `json:"no_destroy,omitempty"` // its module cannot destroy keys; false: as it was
+	NoSeal    bool `json:"no_seal,omitempty"`    // its module does not enforce CKA_EXTRACTABLE; false: as it was
 
-	Manual bool `json:"manual,omitempty" since:"6"` // CodeSince is that of a code which people have
+	Manual bool `json:"manual,omitempty"` // CodeSince is that of a code which people have
 }
 
 func (c *ReportSeat) Kind() string               { return "seat.report" }
@@ -307,7 +307,11 @@ func (c *ReportSeat) apply(s *State, m Meta) error {
 	seat.State, seat.Reason, seat.CodeFacts, seat.Wrapping, seat.Next = c.State, c.Reason, c.CodeFacts, c.Wrapping, c.Next
 	seat.Software, seat.NoDestroy = seat.Software || c.Software, seat.NoDestroy || c.NoDestroy
 	seat.NoSeal = seat.NoSeal || c.NoSeal
-	seat.Waits = seat.Waits || seat.Kept && !old.Kept && s.Protocol() >= protocolLasting && !s.choosesMode(c.Slot, m.Node)
+	if !s.replays(keptCodesNeedNoAdmission) {
+		if seat.Kept && !old.Kept && !s.choosesMode(c.Slot, m.Node) {
+			seat.Waits = true
+		}
+	}
 	if c.Manual && seat.Mode == Manual && c.CodeSince.Before(old.CodeSince) { // a snapshot may have brought a replaced code back
 		seat.Waits = true
 	}

@@ -60,7 +60,7 @@ func (s *State) withSeatRetired(slot Slot, node string, m Meta) Slot {
 	seat := slot.Seats[node]
 	held := s.Keys[slot.Label][node]
 	slot.Seats = without(slot.Seats, node)
-	if s.Protocol() < protocolAccess {
+	if s.replays(removedTokensForgotten) {
 		return slot
 	}
 
@@ -119,7 +119,7 @@ func (keys *formerKeys) add(fp string, k FormerKey) {
 
 // recordRemovedSlot records a slot that has lost its last token in State.Removed, unless it guarded nothing.
 func (s *State) recordRemovedSlot(slot Slot, protocol int) {
-	if s.Protocol() < protocolAccess {
+	if s.replays(removedTokensForgotten) {
 		return
 	}
 
@@ -153,7 +153,10 @@ func (s *State) recordRemovedSlot(slot Slot, protocol int) {
 	guarded := func(t FormerToken) bool {
 		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
 	}
-	hasDomain := slot.Domain.ID != "" && protocol >= protocolLasting
+	hasDomain := slot.Domain.ID != ""
+	if slotsEndWithTokens.appliesIn(protocol) {
+		hasDomain = false
+	}
 	if len(keys) == 0 && !hasDomain && slot.Partition.Version == 0 && !slot.hasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}
@@ -271,8 +274,10 @@ func (c *ForgetSlot) apply(s *State, m Meta) error {
 	}
 
 	s.Removed = orNil(removed)
-	if slot.Label == "" && s.Protocol() >= protocolLasting {
-		s.releaseLabel(c.Slot, m)
+	if !s.replays(slotsEndWithTokens) {
+		if slot.Label == "" {
+			s.releaseLabel(c.Slot, m)
+		}
 	}
 	if !slot.Former.IsZero() {
 		slot.Former = Former{}

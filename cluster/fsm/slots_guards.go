@@ -29,7 +29,7 @@ func (s Slot) hasSharedCode(seat Seat) bool {
 
 // admissionActs returns the acts that admitting a token to a slot amounts to.
 func (s *State) admissionActs(slot Slot, seat Seat) (acts []string) {
-	if s.Protocol() < protocolAccess {
+	if s.replays(accessByList) {
 		return s.legacyJoinActs(slot, seat)
 	}
 	for _, c := range s.joining(slot, seat) {
@@ -90,7 +90,10 @@ func (s *State) choosesMode(label, node string) bool {
 // adopted reports whether a seat that replaces old is Adopted: its code was changed from one that users had, without the
 // approval of those who decide about codes.
 func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
-	if s.Protocol() < protocolAccess || seat.Mode != Generated {
+	if s.replays(accessByList) {
+		return false
+	}
+	if seat.Mode != Generated {
 		return false
 	}
 	// Only the change of one token from a code that users have to a generated code adopts it.

@@ -139,14 +139,8 @@ func TestApprovedToken(t *testing.T) {
 func TestGuardsAmongOlderMembers(t *testing.T) {
 	s := guardedSlot(t, Manual)
 	n := s.Nodes["node2"]
-	n.Protocol = protocolGuards - 1
+	n.Protocol = lastOf(noFurtherActs)
 	s.Nodes = with(s.Nodes, "node2", n)
-	s = play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}},
+	play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}},
 		step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}})
-	if err := s.Follows(&AdmitSeat{}); !isCode(err, Upgrade) {
-		t.Errorf("a command that it does not know: %v", err)
-	}
-	if err := s.Follows(&SetPolicy{Act: slotCreate}); !isCode(err, Upgrade) {
-		t.Errorf("a policy that it does not know: %v", err)
-	}
 }

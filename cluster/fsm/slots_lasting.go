@@ -9,14 +9,13 @@ import (
 // A slot outlives its tokens, so that removing all of them does not end its protections. Until a slot is forgotten (ForgetSlot), its
 // label stands for it: the next token with that label continues the slot, and the roles for the slot stay.
 
-// protocolLasting is the first protocol in which a slot outlives its tokens. In earlier ones, a new token began another slot with the
-// same label.
-const protocolLasting = 6
-
 // Labeled returns the slot that a label stands for, with or without tokens. It is zero if there is none.
 func (s *State) Labeled(label string) Slot {
 	slot, there := s.Slots[label]
-	if there || label == "" || len(s.Removed) == 0 || s.Protocol() < protocolLasting {
+	if s.replays(slotsEndWithTokens) {
+		return slot
+	}
+	if there || label == "" || len(s.Removed) == 0 {
 		return slot
 	}
 	for _, removed := range s.Removed {
@@ -29,7 +28,10 @@ func (s *State) Labeled(label string) Slot {
 
 // Labels returns the labels that stand for a slot, sorted.
 func (s *State) Labels() []string {
-	if len(s.Removed) == 0 || s.Protocol() < protocolLasting {
+	if s.replays(slotsEndWithTokens) {
+		return sorted(s.Slots)
+	}
+	if len(s.Removed) == 0 {
 		return sorted(s.Slots)
 	}
 	return labels(s.allSlots())
@@ -74,12 +76,18 @@ func (s *State) bindingPolicies(slot Slot) []Policy {
 	if s.isCurrent(slot) {
 		return slot.ownPolicies()
 	}
-	return slices.DeleteFunc(slot.ownPolicies(), func(p Policy) bool { return s.Protocol() < protocolLasting || !s.changeable(p) })
+	if s.replays(slotsEndWithTokens) {
+		return nil
+	}
+	return slices.DeleteFunc(slot.ownPolicies(), func(p Policy) bool { return !s.changeable(p) })
 }
 
 // continuesWithAnother reports whether seat is the first token of a removed slot that comes back, and is not one of its former tokens.
 func (s *State) continuesWithAnother(slot Slot, seat Seat) bool {
-	return s.Protocol() >= protocolLasting && !s.isCurrent(slot) && !slot.Former.IsZero() && !slices.Contains(seat.From.Items(), slot.ID())
+	if s.replays(slotsEndWithTokens) {
+		return false
+	}
+	return !s.isCurrent(slot) && !slot.Former.IsZero() && !slices.Contains(seat.From.Items(), slot.ID())
 }
 
 // belowFormerLevel returns a change of access if keys of a slot's removed tokens come to a token with a lower security level than those
@@ -87,7 +95,10 @@ func (s *State) continuesWithAnother(slot Slot, seat Seat) bool {
 func (s *State) belowFormerLevel(slot Slot, seat Seat, keys []ActKey) []access.Change {
 	former := func(k ActKey) bool { _, had := slot.Former.Keys[k.Fingerprint]; return had }
 	high := Slot{Former: slot.Former}.highestLevel()
-	if s.Protocol() < protocolLasting || !lowers(high, seat.Level) || (len(keys) < MaxActKeys && !slices.ContainsFunc(keys, former)) {
+	if s.replays(slotsEndWithTokens) {
+		return nil
+	}
+	if !lowers(high, seat.Level) || (len(keys) < MaxActKeys && !slices.ContainsFunc(keys, former)) {
 		return nil
 	}
 	return []access.Change{{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, high)), From: slot.Label}}

@@ -10,7 +10,7 @@ import (
 func beforeLasting(s *State) *State {
 	s = withoutScopes(s)
 	n := s.Nodes["node1"]
-	n.Protocol = protocolLasting - 1
+	n.Protocol = lastOf(slotsEndWithTokens)
 	s.Nodes = with(s.Nodes, "node1", n)
 	return s
 }
@@ -86,7 +86,7 @@ func TestRestoredKeysKeepTheirLevel(t *testing.T) {
 func TestRolesEndWithTheLastOlderNode(t *testing.T) {
 	s := beforeLasting(rootOfTeam(t, keyDestroy))
 	s.forgetNode("node1", Meta{Time: epoch})
-	if s.Protocol() < protocolLasting || s.isGranted("root") {
+	if s.replays(slotsEndWithTokens) || s.isGranted("root") {
 		t.Errorf("protocol %d, officers %v", s.Protocol(), s.officersOf("root"))
 	}
 }

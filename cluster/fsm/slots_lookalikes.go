@@ -2,9 +2,6 @@ package fsm
 
 import "cmp"
 
-// ProtocolLookalikes is the protocol from which the copy on a lookalike does not make up for one that is being removed.
-const ProtocolLookalikes = 7
-
 // Lookalikes maps each node to the sorted other nodes that may see its token: the serial numbers are equal, and one of the two has no
 // transport key that would tell them apart. That is no proof of one token, so it serves only to avoid counting too many copies.
 // Tokens in software are files of their node, and NSS gives all of them the same address.

@@ -189,7 +189,10 @@ func (s *State) guardsItself(p Policy) bool {
 func (s *State) slotNeeds(account string) bool {
 	then := *s
 	then.Accounts = without(s.Accounts, account)
-	return s.Protocol() >= protocolNeeded && slices.ContainsFunc(s.AllPolicies(), func(p Policy) bool {
+	if s.replays(slotApproversRemovable) {
+		return false
+	}
+	return slices.ContainsFunc(s.AllPolicies(), func(p Policy) bool {
 		return p.Slot != "" && s.guardsItself(p) && !then.guardsItself(p)
 	})
 }

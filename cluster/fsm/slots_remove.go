@@ -101,7 +101,8 @@ func (s *State) removeSeat(label, node string, protocol int, m Meta) {
 		s.recordRemovedSlot(slot, protocol)
 		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
 		// The roles for the label stay as long as the removed slot is remembered: see slots_lasting.go.
-		if protocol < protocolLasting || s.Labeled(label).Label == "" {
+		ends := slotsEndWithTokens.appliesIn(protocol)
+		if ends || s.Labeled(label).Label == "" {
 			s.releaseLabel(label, m)
 		}
 		s.pruneAcceptances(label)

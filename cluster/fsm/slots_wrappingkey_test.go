@@ -19,9 +19,6 @@ func TestWrappingKeyWidensAccess(t *testing.T) {
 	second := step{"node1", anna, testWrappingKey(2)}
 	none := step{"node1", anna, &SetWrappingKey{Slot: "payments"}}
 	s := twoCopies(t)
-	if speaking(s, 5).Follows(first.cmd) == nil {
-		t.Error("it is chosen while a node of version 1.0 is a member")
-	}
 
 	for i, c := range []struct {
 		step

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"encoding/json"
 	"reflect"
 )
@@ -25,29 +24,19 @@ type rawRecord struct {
 	Value json.RawMessage `json:"v"`
 }
 
-// snapshotFormat is the value of the first record. In the format before it each node has its keys as records "key". It is
-// written while a member reads no other: a node that was away for long gets the snapshot of one that is newer.
+// snapshotFormat is the value of the first record. In the format before it, each node has its keys as records "key".
 const (
 	snapshotFormat = "keyferry-state-2"
 	formatBefore   = "keyferry-state-1"
 )
 
-// format is that of the snapshots which all members can read.
+// format returns the format of the canonical form of s.
 func (s *State) format() string {
-	if s.Protocol() < protocolDescribed {
+	if s.replays(keysWrittenPerNode) {
 		return formatBefore
 	}
 	return snapshotFormat
 }
 
-// FormatProtocol returns the lowest protocol whose programs know the format of the snapshot that begins with head.
-// The first 64 bytes are enough.
-func FormatProtocol(head []byte) int {
-	if bytes.Contains(head, []byte(snapshotFormat)) {
-		return protocolDescribed
-	}
-	return 0
-}
-
-// FieldsProtocol returns the lowest protocol whose programs know all fields that are set in s.
+// FieldsProtocol returns the protocol that the fields which are set in s need, or 0 if MinProtocol has them all.
 func FieldsProtocol(s *State) int { return fieldsSince(reflect.ValueOf(s)) }

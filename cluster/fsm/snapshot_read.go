@@ -25,7 +25,7 @@ func readSnapshot(from io.Reader, limit int64) (*State, error) {
 
 func readRecords(from io.Reader) (*State, error) {
 	lines := bufio.NewScanner(from)
-	lines.Buffer(make([]byte, 0, 64<<10), maxLongRecord)
+	lines.Buffer(make([]byte, 0, 64<<10), maxRecord)
 	r := reader{state: new(State)}
 	for n := 0; lines.Scan(); n++ {
 		if r.ended {
@@ -36,7 +36,7 @@ func readRecords(from io.Reader) (*State, error) {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, Errorf(Internal, "the snapshot cannot be read: one of its records has more than %d MiB", maxLongRecord>>20)
+		return nil, Errorf(Internal, "the snapshot cannot be read: one of its records has more than %d MiB", maxRecord>>20)
 	}
 	if err := lines.Err(); err != nil {
 		return nil, Errorf(Internal, "the snapshot cannot be read: %v", err)
@@ -70,6 +70,34 @@ func (r *reader) record(n int, line []byte) error {
 	if (n == 0) != (raw.Type == "format") {
 		return fmt.Errorf("the format comes first, and once")
 	}
+	if raw.Type == "end" {
+		r.ended = true
+		return expect(raw.Value, n)
+	}
+
+	for _, read := range recordReaders {
+		if err := read(r, raw); !errors.Is(err, errOtherTopic) {
+			return err
+		}
+	}
+	return fmt.Errorf("a record of the unknown type %q", clip(raw.Type))
+}
+
+// recordReaders each read the records of one topic, and return errOtherTopic for all others.
+var recordReaders = []func(*reader, rawRecord) error{
+	(*reader).readCluster,
+	(*reader).readPeople,
+	(*reader).readAudit,
+	(*reader).readSlots,
+	(*reader).readKeys,
+	(*reader).readCertificates,
+	(*reader).readBackups,
+}
+
+var errOtherTopic = errors.New("a record of another topic")
+
+// readCluster reads the head of a snapshot, and the records about nodes and settings.
+func (r *reader) readCluster(raw rawRecord) error {
 	s := r.state
 	switch raw.Type {
 	case "format":
@@ -84,6 +112,31 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Trust, raw.Key, raw.Value)
 	case "invite":
 		return set(&s.Invites, raw.Key, raw.Value)
+	case "forced":
+		return add(&s.Forced, raw.Value, nil)
+	case "recipient":
+		return set(&s.Recipients, raw.Key, raw.Value)
+	case "settings":
+		return UnmarshalStrict(raw.Value, &s.Settings)
+	case "lease":
+		return UnmarshalStrict(raw.Value, &s.Lease)
+	case "notices":
+		return UnmarshalStrict(raw.Value, &s.Notices)
+	case "notice":
+		return set(&s.Notices.List, raw.Key, raw.Value)
+	case "stolen":
+		r.thief = raw.Key
+		return set(&s.Stolen, raw.Key, raw.Value)
+	case "stolen-key":
+		return within(s.Stolen, r.thief, func(t *Stolen) error { return set(&t.Keys, raw.Key, raw.Value) })
+	}
+	return errOtherTopic
+}
+
+// readPeople reads the records about accounts, clients and approvals.
+func (r *reader) readPeople(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
 	case "account":
 		return set(&s.Accounts, raw.Key, raw.Value)
 	case "custodian":
@@ -103,6 +156,14 @@ func (r *reader) record(n int, line []byte) error {
 			s.Approvals[raw.Key] = a
 		}
 		return err
+	}
+	return errOtherTopic
+}
+
+// readAudit reads the running acts and the audit log.
+func (r *reader) readAudit(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
 	case "act":
 		return set(&s.Acts, raw.Key, raw.Value)
 	case "audit":
@@ -111,90 +172,18 @@ func (r *reader) record(n int, line []byte) error {
 		return UnmarshalStrict(raw.Value, &s.AuditBase)
 	case "checkpoint":
 		return add(&s.Checkpoints, raw.Value, nil)
-	case "forced":
-		return add(&s.Forced, raw.Value, nil)
-	case "certificate":
-		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
-	case "issued":
-		return add(&s.Issued, raw.Value, nil)
-	case "destination":
-		return set(&s.Destinations, raw.Key, raw.Value)
-	case "recipient":
-		return set(&s.Recipients, raw.Key, raw.Value)
-	case "crl":
-		return set(&s.CRLs, raw.Key, raw.Value)
-	case "crl-der":
-		return within(s.CRLs, raw.Key, func(l *CRL) error {
-			var more []byte
-			err := UnmarshalStrict(raw.Value, &more)
-			l.Current.DER = append(l.Current.DER, more...)
-			return err
-		})
-	case "crl-part":
-		return add(&s.CRLParts, raw.Value, nil)
-	case "revocation":
-		return within(s.CRLs, raw.Key, func(l *CRL) error { return add(&l.Revocations, raw.Value, nil) })
-	case "accepted":
-		return set(&s.Accepted, raw.Key, raw.Value)
-	case "vanished":
-		return set(&s.Vanished, raw.Key, raw.Value)
-	case "unmet":
-		return set(&s.Unmet, raw.Key, raw.Value)
-	case "attribute-record":
-		return set(&s.AttributeRecords, raw.Key, raw.Value)
-	case "seal":
-		return set(&s.Seals, raw.Key, raw.Value)
-	case "uncertified":
-		return set(&s.Uncertified, raw.Key, raw.Value)
-	case "tested":
-		return set(&s.Backup.Tested, raw.Key, raw.Value)
-	case "proved":
-		return set(&s.Backup.Proved, raw.Key, raw.Value)
 	case "signer":
 		return set(&s.Signers, raw.Key, raw.Value)
-	case "settings":
-		return UnmarshalStrict(raw.Value, &s.Settings)
-	case "lease":
-		return UnmarshalStrict(raw.Value, &s.Lease)
-	case "backed-up":
-		return set(&s.Backup.Keys, raw.Key, raw.Value)
-	case "backup":
-		return UnmarshalStrict(raw.Value, &s.Backup)
-	case "removed", "removed-key", "slot-key":
-		return r.readFormer(raw)
-	case "lost-slot", "lost-key":
-		return r.readLost(raw)
-	case "end":
-		r.ended = true
-		return expect(raw.Value, n)
 	}
-	return r.family(raw)
+	return errOtherTopic
 }
 
-func checkFormat(value []byte) error {
-	if expect(value, formatBefore) != nil && expect(value, snapshotFormat) != nil {
-		return Errorf(Upgrade, "this program (protocol %d) does not know the format %s: upgrade Keyferry on this node", Protocol, clip(string(value)))
-	}
-	return nil
-}
-
-// add reads a value, completes it where complete is set, and appends it to a list.
-func add[V any](list *[]V, value []byte, complete func(*V)) error {
-	var v V
-	if err := UnmarshalStrict(value, &v); err != nil {
-		return err
-	}
-	if complete != nil {
-		complete(&v)
-	}
-	*list = append(*list, v)
-	return nil
-}
-
-// family reads the records that come as parents and children.
-func (r *reader) family(raw rawRecord) error {
+// readSlots reads the slots, and what each node holds in them.
+func (r *reader) readSlots(raw rawRecord) error {
 	s := r.state
 	switch raw.Type {
+	case "removed", "removed-key", "slot-key":
+		return r.readFormer(raw)
 	case "slot":
 		r.slot = raw.Key
 		return set(&s.Slots, raw.Key, raw.Value)
@@ -228,6 +217,26 @@ func (r *reader) family(raw rawRecord) error {
 		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Gone, raw.Key, raw.Value) })
 	case "released":
 		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Released, raw.Key, raw.Value) })
+	}
+	return errOtherTopic
+}
+
+// readKeys reads the packages, and what is ordered or remembered about keys.
+func (r *reader) readKeys(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
+	case "accepted":
+		return set(&s.Accepted, raw.Key, raw.Value)
+	case "vanished":
+		return set(&s.Vanished, raw.Key, raw.Value)
+	case "unmet":
+		return set(&s.Unmet, raw.Key, raw.Value)
+	case "attribute-record":
+		return set(&s.AttributeRecords, raw.Key, raw.Value)
+	case "seal":
+		return set(&s.Seals, raw.Key, raw.Value)
+	case "uncertified":
+		return set(&s.Uncertified, raw.Key, raw.Value)
 	case "package":
 		r.pkg = raw.Key
 		return set(&s.Packages, raw.Key, raw.Value)
@@ -240,27 +249,83 @@ func (r *reader) family(raw rawRecord) error {
 		return within(s.Destroyed, r.order, func(d *Destruction) error { return set(&d.Nodes, raw.Key, raw.Value) })
 	case "refusal":
 		return within(s.Packages, r.pkg, func(p *Package) error { return set(&p.Refusals, raw.Key, raw.Value) })
-	case "notices":
-		return UnmarshalStrict(raw.Value, &s.Notices)
-	case "notice":
-		return set(&s.Notices.List, raw.Key, raw.Value)
 	case "export":
 		return set(&s.Exports, raw.Key, raw.Value)
 	case "exported":
 		return set(&s.Exported, raw.Key, raw.Value)
+	}
+	return errOtherTopic
+}
+
+// readCertificates reads the records of certificates, and the revocation lists.
+func (r *reader) readCertificates(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
+	case "certificate":
+		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
+	case "issued":
+		return add(&s.Issued, raw.Value, nil)
+	case "crl":
+		return set(&s.CRLs, raw.Key, raw.Value)
+	case "crl-der":
+		return within(s.CRLs, raw.Key, func(l *CRL) error {
+			var more []byte
+			err := UnmarshalStrict(raw.Value, &more)
+			l.Current.DER = append(l.Current.DER, more...)
+			return err
+		})
+	case "crl-part":
+		return add(&s.CRLParts, raw.Value, nil)
+	case "revocation":
+		return within(s.CRLs, raw.Key, func(l *CRL) error { return add(&l.Revocations, raw.Value, nil) })
+	}
+	return errOtherTopic
+}
+
+// readBackups reads the records about backups and escrow.
+func (r *reader) readBackups(raw rawRecord) error {
+	s := r.state
+	switch raw.Type {
+	case "destination":
+		return set(&s.Destinations, raw.Key, raw.Value)
+	case "tested":
+		return set(&s.Backup.Tested, raw.Key, raw.Value)
+	case "proved":
+		return set(&s.Backup.Proved, raw.Key, raw.Value)
+	case "backed-up":
+		return set(&s.Backup.Keys, raw.Key, raw.Value)
+	case "backup":
+		return UnmarshalStrict(raw.Value, &s.Backup)
+	case "lost-slot", "lost-key":
+		return r.readLost(raw)
 	case "escrow":
 		return UnmarshalStrict(raw.Value, &s.Escrow)
 	case "escrowed":
 		return set(&s.Escrow.Keys, raw.Key, raw.Value)
 	case "escrow-replacement":
 		return set(&s.Escrow.Replacements, raw.Key, raw.Value)
-	case "stolen":
-		r.thief = raw.Key
-		return set(&s.Stolen, raw.Key, raw.Value)
-	case "stolen-key":
-		return within(s.Stolen, r.thief, func(t *Stolen) error { return set(&t.Keys, raw.Key, raw.Value) })
 	}
-	return fmt.Errorf("a record of the unknown type %q", clip(raw.Type))
+	return errOtherTopic
+}
+
+func checkFormat(value []byte) error {
+	if expect(value, formatBefore) != nil && expect(value, snapshotFormat) != nil {
+		return Errorf(Upgrade, "this program (protocol %d) does not know the format %s: upgrade Keyferry on this node", Protocol, clip(string(value)))
+	}
+	return nil
+}
+
+// add reads a value, completes it where complete is set, and appends it to a list.
+func add[V any](list *[]V, value []byte, complete func(*V)) error {
+	var v V
+	if err := UnmarshalStrict(value, &v); err != nil {
+		return err
+	}
+	if complete != nil {
+		complete(&v)
+	}
+	*list = append(*list, v)
+	return nil
 }
 
 // set decodes value into a new entry of m.

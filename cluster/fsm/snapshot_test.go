@@ -28,7 +28,7 @@ func TestSnapshotLimitIsTheSameForWriterAndReader(t *testing.T) {
 }
 
 func TestRecordThatCannotBeReadIsNotWritten(t *testing.T) {
-	s := &State{Nodes: map[string]Node{"node1": {Version: strings.Repeat("x", maxLongRecord)}}}
+	s := &State{Nodes: map[string]Node{"node1": {Version: strings.Repeat("x", maxRecord)}}}
 	if err := WriteSnapshot(s, io.Discard); err == nil || !strings.Contains(err.Error(), `"node node1"`) {
 		t.Errorf("the error is %v", err)
 	}
@@ -56,6 +56,4 @@ func TestSnapshotOfFullInventory(t *testing.T) {
 	if read, err := ReadSnapshot(&b); err != nil || read.Hash() != s.Hash() {
 		t.Errorf("the state does not survive a snapshot: %v", err)
 	}
-
-	wantCode(t, WriteSnapshot(speaking(s, protocolLongRecords-1), io.Discard), Upgrade)
 }

@@ -9,9 +9,6 @@ import (
 	"strings"
 )
 
-// protocolLongRecords is the first protocol whose programs read records of up to maxLongRecord.
-const protocolLongRecords = 7
-
 // snapshotLimits bounds the bytes of a snapshot, and those of each record in it.
 type snapshotLimits struct{ total, record int64 }
 
@@ -41,11 +38,8 @@ func (w *recordWriter) write(r record) error {
 	n := int64(w.line.Len())
 	w.size += n
 	switch {
-	case n > w.limits.record && n <= maxLongRecord:
-		return Errorf(Upgrade, "older nodes could not read a snapshot of the cluster's data, because its record %q has more than %d MiB: upgrade all nodes",
-			r.name(), w.limits.record>>20)
 	case n > w.limits.record:
-		return Errorf(Internal, "no node could read a snapshot of the cluster's data: its record %q has more than %d MiB", r.name(), maxLongRecord>>20)
+		return Errorf(Internal, "no node could read a snapshot of the cluster's data: its record %q has more than %d MiB", r.name(), maxRecord>>20)
 	case w.size > w.limits.total:
 		return Errorf(Full, "the cluster's data is too large for a snapshot, which can have %d GiB: remove unused slots or nodes", w.limits.total>>30)
 	}
@@ -64,14 +58,10 @@ func putAll[V any](w *recordWriter, kind string, m map[string]V) {
 	}
 }
 
-// WriteSnapshot writes the canonical form of s. It fails if that is too large for any member to read, so that such a snapshot never
+// WriteSnapshot writes the canonical form of s. It fails if that is too large to be read, so that such a snapshot never
 // replaces the log or a backup.
 func WriteSnapshot(s *State, to io.Writer) error {
-	limits := snapshotLimits{total: maxSnapshot, record: maxLongRecord}
-	if s.Protocol() < protocolLongRecords {
-		limits.record = maxRecord
-	}
-	return writeSnapshot(s, to, limits)
+	return writeSnapshot(s, to, snapshotLimits{total: maxSnapshot, record: maxRecord})
 }
 
 func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
@@ -80,6 +70,16 @@ func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
 	w.enc = json.NewEncoder(&w.line)
 
 	w.put(record{Type: "format", Value: s.format()})
+	s.encode(w)
+	w.put(record{Type: "end", Value: w.count})
+	if w.err != nil {
+		return w.err
+	}
+	return out.Flush()
+}
+
+// encode writes the records of s. Their order is part of the canonical form.
+func (s *State) encode(w *recordWriter) {
 	w.put(record{Type: "index", Value: s.Index})
 	w.put(record{Type: "cluster", Value: s.Cluster})
 	putAll(w, "node", s.Nodes)
@@ -90,13 +90,7 @@ func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
 	s.encodeKeys(w)
 	s.encodePackages(w)
 
-	putAll(w, "account", s.Accounts)
-	putAll(w, "custodian", s.Custodians)
-	putAll(w, "app", s.Apps)
-	putAll(w, "signing-client", s.SigningClients)
-	putAll(w, "delivered", s.Delivered)
-	putAll(w, "policy", s.Policies)
-	s.encodeApprovals(w)
+	s.encodePeople(w)
 
 	putAll(w, "act", s.Acts)
 	s.encodeAudit(w)
@@ -107,13 +101,8 @@ func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
 	for _, f := range s.Forced {
 		w.put(record{Type: "forced", Value: f})
 	}
-	for _, r := range s.Certificates {
-		w.put(record{Type: "certificate", Value: r})
-	}
-	for _, c := range s.Issued {
-		w.put(record{Type: "issued", Value: c})
-	}
 
+	s.encodeCertificates(w)
 	s.encodeCRLs(w)
 	s.encodeLost(w)
 	putAll(w, "export", s.Exports)
@@ -123,12 +112,27 @@ func writeSnapshot(s *State, to io.Writer, limits snapshotLimits) error {
 	putAll(w, "destination", s.Destinations)
 	putAll(w, "recipient", s.Recipients)
 	s.encodeEscrow(w)
+}
 
-	w.put(record{Type: "end", Value: w.count})
-	if w.err != nil {
-		return w.err
+// encodePeople writes the accounts, the clients, and the policies with their requests.
+func (s *State) encodePeople(w *recordWriter) {
+	putAll(w, "account", s.Accounts)
+	putAll(w, "custodian", s.Custodians)
+	putAll(w, "app", s.Apps)
+	putAll(w, "signing-client", s.SigningClients)
+	putAll(w, "delivered", s.Delivered)
+	putAll(w, "policy", s.Policies)
+	s.encodeApprovals(w)
+}
+
+// encodeCertificates writes the records of kept and of issued certificates.
+func (s *State) encodeCertificates(w *recordWriter) {
+	for _, r := range s.Certificates {
+		w.put(record{Type: "certificate", Value: r})
 	}
-	return out.Flush()
+	for _, c := range s.Issued {
+		w.put(record{Type: "issued", Value: c})
+	}
 }
 
 // encodeSlots writes the slots, and then those that were removed.

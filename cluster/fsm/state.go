@@ -38,45 +38,45 @@ type State struct {
 
 	Destroyed map[string]Destruction `json:"destroyed"` // by Destruction.Name: keys that are destroyed everywhere by order
 
-	Vanished map[string]Vanished `json:"vanished,omitempty" since:"5"` // by fingerprint and slot: keys that are gone without a decision
+	Vanished map[string]Vanished `json:"vanished,omitempty"` // by fingerprint and slot: keys that are gone without a decision
 
-	Uncertified map[string]Vanished `json:"uncertified,omitempty" since:"6"` // likewise: keys whose last certificate is gone
+	Uncertified map[string]Vanished `json:"uncertified,omitempty"` // likewise: keys whose last certificate is gone
 
-	Unmet map[string]Unmet `json:"unmet,omitempty" since:"6"` // likewise: keys that lack attributes which their clients have asked for
+	Unmet map[string]Unmet `json:"unmet,omitempty"` // likewise: keys that lack attributes which their clients have asked for
 
 	AttributeRecords map[string]AttributeRecord `json:"attribute_records,omitempty" since:"8"` // likewise: keys whose attributes clients have changed
 
-	Seals map[string]SealOrder `json:"seals,omitempty" since:"7"` // likewise: keys that are to be, or have been, made non-extractable
+	Seals map[string]SealOrder `json:"seals,omitempty"` // likewise: keys that are to be, or have been, made non-extractable
 
-	Exports  map[string]Export   `json:"exports,omitempty" since:"7"`  // by recipient and slot: the exports that are open
-	Exported map[string]Exported `json:"exported,omitempty" since:"7"` // by key and recipient: who has got a key; never removed
+	Exports  map[string]Export   `json:"exports,omitempty"`  // by recipient and slot: the exports that are open
+	Exported map[string]Exported `json:"exported,omitempty"` // by key and recipient: who has got a key; never removed
 
-	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
+	Removed map[string]Slot `json:"removed,omitempty"` // by Slot.ID: slots that have lost their last token
 
-	Backup Backup `json:"backup,omitzero" since:"3"`
+	Backup Backup `json:"backup,omitzero"`
 
-	Escrow Escrow `json:"escrow,omitzero" since:"3"`
+	Escrow Escrow `json:"escrow,omitzero"`
 
-	Accepted map[string]Acceptance `json:"accepted,omitempty" since:"3"` // by fingerprint and slot: keys that cannot travel, and stay where they are on purpose
+	Accepted map[string]Acceptance `json:"accepted,omitempty"` // by fingerprint and slot: keys that cannot travel, and stay where they are on purpose
 
-	Certificates CertificateRecords `json:"certificates,omitempty" since:"4"` // what tokens do not keep about the certificates of keys
+	Certificates CertificateRecords `json:"certificates,omitempty"` // what tokens do not keep about the certificates of keys
 
-	Issued []IssuedCertificate `json:"issued,omitempty" since:"5"` // oldest first
-	CRLs   map[string]CRL      `json:"crls,omitempty" since:"5"`   // by fingerprint of the CA key
+	Issued []IssuedCertificate `json:"issued,omitempty"` // oldest first
+	CRLs   map[string]CRL      `json:"crls,omitempty"`   // by fingerprint of the CA key
 
-	CRLParts []CRLPart `json:"crl_parts,omitempty" since:"6"` // in the order in which they were staged
+	CRLParts []CRLPart `json:"crl_parts,omitempty"` // in the order in which they were staged
 
-	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
+	SigningClients map[string]SigningClient `json:"signing_clients,omitempty"` // by name: programs that have digests signed
 
-	Delivered map[string]string `json:"delivered,omitempty" since:"7"` // by node: the ID of its last UseItem in the audit log
+	Delivered map[string]string `json:"delivered,omitempty"` // by node: the ID of its last UseItem in the audit log
 
-	Destinations map[string]Destination `json:"destinations,omitempty" since:"5"` // by name: those for backups that people have added
-	Recipients   map[string]Recipient   `json:"recipients,omitempty" since:"5"`   // likewise for notifications
+	Destinations map[string]Destination `json:"destinations,omitempty"` // by name: those for backups that people have added
+	Recipients   map[string]Recipient   `json:"recipients,omitempty"`   // likewise for notifications
 
-	Notices Notices `json:"notices,omitzero" since:"4"`
+	Notices Notices `json:"notices,omitzero"`
 
-	Forced []Forced          `json:"forced,omitempty" since:"2"` // each time that a node was forced to rule, oldest first
-	Stolen map[string]Stolen `json:"stolen"`                     // by KeyHash of the identity key that the node had last
+	Forced []Forced          `json:"forced,omitempty"` // each time that a node was forced to rule, oldest first
+	Stolen map[string]Stolen `json:"stolen"`           // by KeyHash of the identity key that the node had last
 
 	view *viewOf // nil in the replicated State; see view.go
 }
@@ -88,12 +88,12 @@ type Info struct {
 	Created time.Time `json:"created,omitzero"`
 	Owner   []byte    `json:"owner"` // the owner certificate (POC), DER: root of all identities
 
-	Generation string `json:"generation,omitempty" since:"2"` // see ForceRule
+	Generation string `json:"generation,omitempty"` // see ForceRule
 
 	Next   []byte   `json:"next,omitempty"`   // the owner that replaces it, DER: a root, too, while the nodes change over
 	Former [][]byte `json:"former,omitempty"` // owners before, oldest first: only what was signed then is held to them
 
-	Retired []string `json:"retired,omitempty" since:"7"` // KeyHash of the identity keys that Nodes no longer lists, oldest first
+	Retired []string `json:"retired,omitempty"` // KeyHash of the identity keys that Nodes no longer lists, oldest first
 }
 
 // Hash is the SHA-256 of the canonical form of s, in hexadecimal. Nodes at the same Index have the same

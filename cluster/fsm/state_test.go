@@ -194,7 +194,7 @@ func TestRestoreIsStrict(t *testing.T) {
 		"unknown field":        strings.Replace(good, `"serial":`, `"cereal":`, 1),
 		"unknown type":         strings.Replace(good, `{"t":"trust"`, `{"t":"thrust"`, 1),
 		"a child alone":        lines[0] + good[firstSeat:],
-		"a line that is long":  lines[0] + strings.Repeat("x", maxLongRecord+1),
+		"a line that is long":  lines[0] + strings.Repeat("x", maxRecord+1),
 		"rest of another line": strings.Replace(good, "}\n", "} {}\n", 1),
 		"keys without an end":  strings.Replace(good, `"runs":[0,0]`, `"runs":[0]`, 1),
 		"keys that are not":    strings.Replace(good, `"runs":[0,0]`, `"runs":[0,7]`, 1),

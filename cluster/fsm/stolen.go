@@ -27,8 +27,8 @@ type StolenKey struct {
 	Dealt time.Time `json:"dealt,omitzero"` // when somebody said that it is dealt with; zero: not yet
 	By    string    `json:"by,omitempty"`   // who did
 
-	Escrow bool `json:"escrow,omitempty" since:"4"` // the node had the master escrow key that opens it, and not the key itself
-	Former bool `json:"former,omitempty" since:"7"` // it may be on a token of the node that had left the slot
+	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
+	Former bool `json:"former,omitempty"` // it may be on a token of the node that had left the slot
 }
 
 // Name is the place of the key in Stolen.Keys: one key can be in two slots.
@@ -72,7 +72,10 @@ func (s *State) barred(n Node) error {
 // wasStolen reports whether a token that is new to a slot has the serial number of one that a stolen node had. A token that other nodes
 // still use does not count, and neither does one for which a security officer has set custodians.
 func (s *State) wasStolen(slot Slot, seat Seat) bool {
-	if s.Protocol() < protocolReusedNames || slot.hasSharedCode(seat) {
+	if s.replays(theftsCoverOnlyTokens) {
+		return false
+	}
+	if slot.hasSharedCode(seat) {
 		return false
 	}
 	for node, other := range slot.Seats {
@@ -138,7 +141,7 @@ func (s *State) Exposed(node string) (keys []StolenKey) {
 		}
 	}
 
-	if s.Protocol() < protocolReusedNames {
+	if s.replays(theftsCoverOnlyTokens) {
 		return keys
 	}
 

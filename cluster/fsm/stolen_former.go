@@ -8,11 +8,12 @@ import (
 // A thief also gets the tokens that had left their slots, because they stay in the HSM with their keys. All tokens of a node that a forced
 // recovery has left behind are such tokens.
 
-const protocolFormerThefts = 7
-
 // FormerMember returns what is known of a node that a forced recovery has left behind, unless it is a member again or was declared stolen.
 func (s *State) FormerMember(name string) (Node, bool) {
-	if _, member := s.Nodes[name]; member || s.Protocol() < protocolFormerThefts {
+	if s.replays(formerTokensNotStolen) {
+		return Node{}, false
+	}
+	if _, member := s.Nodes[name]; member {
 		return Node{}, false
 	}
 
@@ -35,7 +36,7 @@ func (s *State) FormerMember(name string) (Node, bool) {
 
 // formerTokensOf returns the tokens of a node that have left a slot, and that are neither initialized again nor back in a slot.
 func (s *State) formerTokensOf(slot Slot, node string) []FormerToken {
-	if s.Protocol() < protocolFormerThefts {
+	if s.replays(formerTokensNotStolen) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(slot.Former.Tokens), func(t FormerToken) bool {

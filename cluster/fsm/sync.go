@@ -16,13 +16,13 @@ type SyncPolicy struct {
 	Seal  bool     `json:"seal,omitempty"`  // a key is made not extractable once all participating nodes have it
 	Ready int      `json:"ready,omitempty"` // how many nodes must have a key before it counts as ready; 0 for all participating nodes
 
-	Data bool `json:"data,omitempty" since:"2"` // public data objects are copied, too; only with Automatic
+	Data bool `json:"data,omitempty"` // public data objects are copied, too; only with Automatic
 
-	Certificates bool `json:"certificates,omitempty" since:"4"` // certificates that belong to no key are copied, too; only with Automatic
+	Certificates bool `json:"certificates,omitempty"` // certificates that belong to no key are copied, too; only with Automatic
 
-	BackupFirst bool `json:"backup_first,omitempty" since:"4"` // a key is made non-extractable only once a stored backup restores it
+	BackupFirst bool `json:"backup_first,omitempty"` // a key is made non-extractable only once a stored backup restores it
 
-	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
+	Deletions int `json:"deletions_after,omitempty"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
 
 	Set     time.Time `json:"set,omitzero"` // when it was last changed
 	By      string    `json:"by,omitempty"`
@@ -34,13 +34,13 @@ const (
 	Automatic  = "automatic" // a key travels as soon as it is seen
 	OnApproval = "approval"  // it waits until a person has released it
 	ByHand     = "manual"    // people make packages and carry them
-	ByDevice   = "device"    // the HSMs copy them, and Keyferry carries nothing; since protocol 3
+	ByDevice   = "device"    // the HSMs copy them, and Keyferry carries nothing
 )
 
 // KeyFamilies are the kinds of keys that a policy can name.
 func KeyFamilies() []string { return []string{"RSA", "EC", "Ed25519", "AES", "generic", familyMLDSA} }
 
-// familyMLDSA stands for all parameter sets; since ProtocolMLDSA.
+// familyMLDSA stands for all parameter sets.
 const familyMLDSA = "ML-DSA"
 
 // ByItself tells whether a node's daemon sends keys of the slot: all of them, or those that were released.
@@ -132,7 +132,7 @@ type SetSync struct {
 	Sync     SyncPolicy `json:"sync"`               // Set, By and Version are set by apply
 	Replaces *uint64    `json:"replaces,omitempty"` // the version that its author saw
 
-	KeepExtractable List[string] `json:"keep_extractable,omitzero" since:"7"` // fingerprints of keys whose orders to seal it withdraws; see trackSeals
+	KeepExtractable List[string] `json:"keep_extractable,omitzero"` // fingerprints of keys whose orders to seal it withdraws; see trackSeals
 }
 
 func (c *SetSync) Kind() string { return slotSync }

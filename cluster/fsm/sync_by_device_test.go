@@ -16,9 +16,6 @@ func TestCopiedByDevice(t *testing.T) {
 	restored.Receivers = []string{"node1"}
 	restored.Backup = &FromBackup{ID: "b1", Node: "node1", Made: epoch}
 	play(t, s, step{"node1", anna, &RecordPackage{Package: restored}})
-	if need := protocol(device); need != protocolByDevice {
-		t.Errorf("it needs protocol %d", need)
-	}
 	if err := CheckSync(SyncPolicy{Mode: ByDevice, Seal: true}); err == nil {
 		t.Error("keys would be sealed that nobody carries")
 	}

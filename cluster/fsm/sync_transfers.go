@@ -84,7 +84,10 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 
 // forEarlierNode reports whether a package was for an earlier node with the name of a member.
 func (s *State) forEarlierNode(p *Package, node string) bool {
-	return p.Created.Before(s.Nodes[node].Joined) && s.Protocol() >= ProtocolExpected
+	if s.replays(packagesOutliveNodes) {
+		return false
+	}
+	return p.Created.Before(s.Nodes[node].Joined)
 }
 
 // Unanswered reports whether a package is in transit to a node that has sent no receipt yet.
@@ -248,5 +251,8 @@ func (s *State) checkTransfer(p *Package, m Meta) error {
 // lostSendRace reports whether a package was refused because another node was faster. Nodes agree on the sender in this way,
 // so the refusal needs no attention.
 func (s *State) lostSendRace(why *Error) bool {
-	return s.Protocol() >= ProtocolReasons && (why.Reason == "key-there" || why.Reason == "key-under-way")
+	if s.replays(sendRacesLogged) {
+		return false
+	}
+	return why.Reason == "key-there" || why.Reason == "key-under-way"
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// An audit entry from before protocolScopes has no Scope. A view finds the entry's slot from its object and its text, and hides the entry
+// An audit entry from before protocol 6 has no Scope. A view finds the entry's slot from its object and its text, and hides the entry
 // if that fails.
 
 // creatingActs has the kinds of objects that belong to slots, each with the act whose entry names the slot, if there is one.

@@ -117,7 +117,7 @@ type Approve struct {
 	ID   string `json:"id"`
 	Hash string `json:"hash"` // of the act that the person saw
 
-	Signature *Signature `json:"signature,omitempty" since:"3"`
+	Signature *Signature `json:"signature,omitempty"`
 }
 
 func (c *Approve) Kind() string               { return "approval.approve" }
@@ -163,7 +163,7 @@ func (c *Approve) apply(s *State, m Meta) error {
 		}
 	}
 	vote := Vote{Account: m.Actor.Name, Since: since, Node: m.Node, Time: m.Time, Signature: c.Signature}
-	if s.Protocol() >= protocolGuards {
+	if !s.replays(votesOutliveNodes) {
 		vote.Joined = s.Nodes[m.Node].Joined
 	}
 	a.Votes = append(votes, vote)
@@ -206,7 +206,8 @@ func (c *Approve) after(s *State, m Meta) {
 // fail ends an approval of something that has turned out not to be possible.
 func (s *State) fail(a Approval, m Meta, why *Error, e Entry) {
 	e.Result = Refused
-	if s.Protocol() < ProtocolReasons || why.Reason == "" {
+	asSentence := s.replays(refusalsAsSentences)
+	if asSentence || why.Reason == "" {
 		s.endApproval(a, m, ApprovalFailed, why.legacySentence())
 		e.Detail = clipTo("approved as "+a.ID+", and not done: "+why.legacySentence(), maxText)
 	} else {

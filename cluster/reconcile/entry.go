@@ -13,9 +13,6 @@ import (
 // digest of its value, and a version that orders its changes. The goal merges the entries of all copies, and is what each copy should become.
 // An object is held while it is on the token; an entry also remembers some that were removed.
 
-// Protocol is the first protocol of the cluster in which nodes follow this rule.
-const Protocol = 4
-
 // A Version is the index of the log entry that reported a change. Zero means that the part has not changed since it was first seen.
 type Version uint64
 

@@ -48,7 +48,7 @@ func (c CRLs) ImportAll(ctx context.Context, actor fsm.Actor, slot, fingerprint 
 		Key: fsm.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
 	return v, c.h.Acts.DoAs(ctx, actor, begin, func() error {
 		cmd.Act = begin.ID
-		return c.report(ctx, cmd.InParts(s)...)
+		return c.report(ctx, cmd.InParts()...)
 	})
 }
 

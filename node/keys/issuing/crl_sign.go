@@ -308,7 +308,7 @@ func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (si
 	c.h.Fault("crl: signed")
 	signed = signedCRL(list, der)
 	signed.Covers = d.record.Version
-	if err := c.report(ctx, fsm.StoreCRL{Of: of, Act: act, List: signed}.InParts(c.h.State())...); err != nil {
+	if err := c.report(ctx, fsm.StoreCRL{Of: of, Act: act, List: signed}.InParts()...); err != nil {
 		return signed, fmt.Errorf("the CRL with the number %s was signed, but may not have become the current one: %w", number, err)
 	}
 	return signed, nil
