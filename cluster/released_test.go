@@ -17,7 +17,7 @@ import (
 
 // eachRelease runs a test on the files that the released program of each protocol wrote. See the README.md in their directory.
 func eachRelease(t *testing.T, test func(t *testing.T, files string, released int)) {
-	for released := 3; released < fsm.Protocol; released++ {
+	for released := 2; released < fsm.Protocol; released++ {
 		name := fmt.Sprint("protocol", released)
 		t.Run(name, func(t *testing.T) { test(t, filepath.Join("../testdata", name), released) })
 	}
@@ -121,7 +121,8 @@ func testReleasedLog(t *testing.T, files string, released int) {
 		renewed = renewed || len(h.CertsGone) > 0
 	}
 
-	if !renamed || !renewed {
+	hasRenewal := released > 2 // the first release could not renew certificates
+	if !renamed || renewed != hasRenewal {
 		t.Errorf("the log reports a rename: %v, a renewal: %v", renamed, renewed)
 	}
 }

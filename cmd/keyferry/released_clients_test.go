@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rsa"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -24,7 +26,6 @@ import (
 	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/keyferry/keyferry/pkcs11/cryptoki"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
-	"github.com/miekg/pkcs11"
 )
 
 // A releasedCall is a request of the released module or agent, and the reply that it got.
@@ -32,23 +33,6 @@ type releasedCall struct {
 	To             string // "agent" or "node"
 	Name           string
 	Request, Reply []byte
-}
-
-// corrected returns what a reply must say where that of c22d4f5 was wrong. The mechanism or attribute ends the request.
-func (c releasedCall) corrected() (fact string, found bool) {
-	if c.To != "agent" {
-		return "", false
-	}
-	number := binary.LittleEndian.Uint64(c.Request[len(c.Request)-16:])
-	switch {
-	case c.Name == "C_GetMechanismInfo" && (number == 0x1c || number == 0x1d): // SoftHSM has no ML-DSA
-		return fmt.Sprintf("returns %#x", pkcs11.CKR_MECHANISM_INVALID), true
-	case c.Name == "C_GetAttributeValue" && number == pkcs11.CKA_EXTRACTABLE:
-		return "result 0 = 1, 01", true
-	case c.Name == "C_GetAttributeValue" && number == pkcs11.CKA_ALLOWED_MECHANISMS: // the key has no limit
-		return "result 0 = 0, ", true
-	}
-	return "", false
 }
 
 func (n *releasedNode) readCalls(file string) (calls []releasedCall) {
@@ -97,22 +81,96 @@ func (n *releasedNode) credentials(client agent.Config) (tls.Certificate, p11cli
 
 const releasedPIN = "the PIN of the fixture"
 
-// replayUses has the current agent sign and decrypt with the stored enrollment. The key is RSA and the padding has no randomness,
-// so the signatures must be the recorded ones.
-func (n *releasedNode) replayUses() {
-	inThePast := func(runAgent func()) {
-		// The agent's clock stands at a time when the certificates are valid: virtual time does not pass while it waits for a socket.
-		testenv.Bubble(n.t, func(*testing.T) {
-			time.Sleep(time.Until(n.began().Add(time.Hour)))
-			runAgent()
-		})
+// inThePast runs an agent whose clock stands at a time when the certificates are valid: virtual time does not pass while it waits
+// for a socket.
+func (n *releasedNode) inThePast(runAgent func()) {
+	testenv.Bubble(n.t, func(*testing.T) {
+		time.Sleep(time.Until(n.began().Add(time.Hour)))
+		runAgent()
+	})
+}
+
+// runAgent serves a client until ctx ends. started gets the slot that the agent's token uses.
+func (n *releasedNode) runAgent(ctx context.Context, client agent.Config, started func(p11client.Slot)) {
+	client.Addresses = map[string]string{"node1": n.console()}
+	client.Log = slog.New(slog.NewTextHandler(n.t.Output(), nil))
+	client.Refuse = cryptoki.Refuse
+	client.Token = func(slot p11client.Slot) agent.Handler {
+		started(slot)
+		return cryptoki.New(slot, client.Log).Serve
 	}
+
+	if err := agent.Run(ctx, client); err != nil {
+		n.t.Error(err)
+	}
+}
+
+// checkEnrollments has the current agent sign with each stored enrollment.
+func (n *releasedNode) checkEnrollments() {
+	enrolled, replica := n.storedClients()
+	n.checkEnrollment(enrolled, "program")
+	if n.from >= withDomains {
+		n.checkEnrollment(replica, "protected")
+	}
+}
+
+func (n *releasedNode) checkEnrollment(client agent.Config, label string) {
+	client.Socket = filepath.Join(n.t.TempDir(), "agent.sock")
+	n.inThePast(func() {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+
+		var signing sync.WaitGroup
+		defer signing.Wait()
+
+		n.runAgent(ctx, client, func(slot p11client.Slot) {
+			signing.Go(func() {
+				defer cancel()
+				if err := signAsClient(ctx, slot, label); err != nil {
+					n.t.Errorf("the stored enrollment cannot use the key %s: %v", label, err)
+				}
+			})
+		})
+	})
+}
+
+// signAsClient logs in, signs with an RSA key, and verifies the signature.
+func signAsClient(ctx context.Context, slot p11client.Slot, label string) error {
+	proof, err := slot.Login(ctx, []byte(releasedPIN))
+	if err != nil {
+		return fmt.Errorf("log in: %w", err)
+	}
+
+	objects, err := slot.Objects(ctx)
+	if err != nil {
+		return fmt.Errorf("list the objects: %w", err)
+	}
+	i := slices.IndexFunc(objects.All, func(o p11client.Object) bool { return o.Class == p11client.PrivateKey && o.Label == label })
+	if i < 0 {
+		return fmt.Errorf("it is not among %d objects", len(objects.All))
+	}
+	key := objects.All[i]
+
+	data := []byte("signed after the upgrade")
+	signature, err := slot.Sign(ctx, proof, p11client.Sign{Key: key.Ref, Scheme: p11client.RSAPKCS1, Data: data})
+	if err != nil {
+		return fmt.Errorf("sign: %w", err)
+	}
+
+	public, err := x509.ParsePKIXPublicKey(key.Value)
+	if err != nil {
+		return fmt.Errorf("read the public key: %w", err)
+	}
+	return rsa.VerifyPKCS1v15(public.(*rsa.PublicKey), 0, data, signature)
+}
+
+// replayUses sends the recorded calls that sign and decrypt. The key is RSA and the padding has no randomness, so the signatures must
+// be the recorded ones.
+func (n *releasedNode) replayUses() {
 	uses, _ := n.releasedCalls()
 	enrolled, replica := n.storedClients()
-	n.replay(uses, enrolled, inThePast)
-	if n.from >= withDomains {
-		n.replay(n.readCalls("replica-calls.jsonl"), replica, inThePast)
-	}
+	n.replay(uses, enrolled, n.inThePast)
+	n.replay(n.readCalls("replica-calls.jsonl"), replica, n.inThePast)
 }
 
 // replayChanges needs a node with the real time, because the replicated state refuses changes once the client has expired.
@@ -122,8 +180,8 @@ func (n *releasedNode) replayChanges() {
 		return noError(p11client.ParseEnrollmentCode(enrollmentCode.FindString(n.must("", args...))))
 	}
 
-	n.must("", "signing", "revoke", "program")
-	code := newCode("signing", "add", "program", "--slot", demoCA, "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
+	n.must("", "clients", "revoke", "program")
+	code := newCode("clients", "add", "program", "--slot", demoCA, "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
 	dir := n.t.TempDir()
 	if err := (agent.Enrollment{Dir: dir, PIN: releasedPIN}).Run(n.t.Context(), code, func(agent.Enrolled) error { return nil }); err != nil {
 		n.t.Fatal(err)
@@ -132,7 +190,7 @@ func (n *releasedNode) replayChanges() {
 	stored, _ := n.storedClients()
 	_, oldProof := n.credentials(stored)
 	_, proof := n.credentials(agent.Config{Dir: dir})
-	code = newCode("signing", "new-code", "program")
+	code = newCode("clients", "new-code", "program")
 	values := map[string][]byte{"enroll": code.Secret[:], "renew": noError(p11client.NewCertificate(time.Now())).Certificate[0]}
 
 	_, changes := n.releasedCalls()
@@ -147,9 +205,8 @@ func (n *releasedNode) replayChanges() {
 
 // replay sends the requests of the module to an agent with the enrollment of client, and the others to the node.
 func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around func(runAgent func())) {
-	socket := filepath.Join(n.t.TempDir(), "agent.sock")
+	client.Socket = filepath.Join(n.t.TempDir(), "agent.sock")
 	ended := make(chan struct{})
-	log := slog.New(slog.NewTextHandler(n.t.Output(), nil))
 	var running sync.WaitGroup
 	running.Go(func() {
 		around(func() {
@@ -158,20 +215,15 @@ func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around 
 				<-ended
 				cancel()
 			}()
-			err := agent.Run(ctx, agent.Config{Dir: client.Dir, Credential: client.Credential, Socket: socket,
-				Addresses: map[string]string{"node1": n.console()}, Log: log,
-				Refuse: cryptoki.Refuse, Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
-			if err != nil {
-				n.t.Error(err)
-			}
+			n.runAgent(ctx, client, func(p11client.Slot) {})
 		})
 	})
 	defer running.Wait()
 	defer close(ended)
 
-	awaitListener(n.t, "unix", socket)
+	awaitListener(n.t, "unix", client.Socket)
 	certificate, _ := n.credentials(client)
-	toAgent := noError(net.Dial("unix", socket))
+	toAgent := noError(net.Dial("unix", client.Socket))
 	toNode := n.dialAsClient(certificate)
 	defer toAgent.Close()
 
@@ -197,11 +249,7 @@ func (n *releasedNode) replay(calls []releasedCall, client agent.Config, around 
 			n.t.Fatalf("call %d, %s to the %s: %v", i+1, c.Name, c.To, err)
 		}
 
-		if want, found := c.corrected(); found && n.from == withClients {
-			if !slices.Contains(facts(c.Name, reply), want) {
-				n.t.Errorf("call %d, %s: %q, want %s", i+1, c.Name, facts(c.Name, reply), want)
-			}
-		} else if lost := without(facts(c.Name, c.Reply), facts(c.Name, reply)); len(lost) > 0 {
+		if lost := without(facts(c.Name, c.Reply), facts(c.Name, reply)); len(lost) > 0 {
 			n.t.Errorf("call %d, %s to the %s: no longer true:\n\t%s\nreply: %.1500q", i+1, c.Name, c.To, strings.Join(lost, "\n\t"), reply)
 		}
 	}

@@ -76,7 +76,7 @@ func (n *releasedNode) checkRoot(name string) {
 	}
 
 	n.wait("the token has the root key", func() bool {
-		return n.field("0.nodes."+name, "coverage") == string(coverage.Present) && n.field("0.key.fingerprint", "coverage") == n.Keys[0].Fingerprint
+		return n.field("0.nodes."+name, "keys", "list") == string(coverage.Present) && n.field("0.key.fingerprint", "keys", "list") == n.Keys[0].Fingerprint
 	})
 }
 

@@ -48,13 +48,13 @@ func (n *releasedNode) checkSealing() {
 // checkStoredTokens requires the sealed key, and takes the removed token back with the code that the node has kept.
 func (n *releasedNode) checkStoredTokens() {
 	n.wait("the sealed key is listed as not extractable", func() bool {
-		return n.field("0.key.label", "coverage", "--slot", releasedSealing) == "sealed" &&
-			n.field("0.stays", "coverage", "--slot", releasedSealing) == "true"
+		return n.field("0.key.label", "keys", "list", "--slot", releasedSealing) == "sealed" &&
+			n.field("0.stays", "keys", "list", "--slot", releasedSealing) == "true"
 	})
 
 	n.must("", "slots", "create", releasedRemoved)
 	n.wait("the removed token is back with its key", func() bool {
-		return n.field("0.key.label", "coverage", "--slot", releasedRemoved) == "forgotten"
+		return n.field("0.key.label", "keys", "list", "--slot", releasedRemoved) == "forgotten"
 	})
 }
 

@@ -51,7 +51,7 @@ func (n *releasedNode) checkRevocations() {
 	t := n.t
 	download := func() []byte {
 		file := filepath.Join(t.TempDir(), "root.crl")
-		n.must("", "keys", "crl", "download", demoCA, "root", "--file", file)
+		n.must("", "keys", "crl", "show", demoCA, "root", "--file", file)
 		return noError(os.ReadFile(file))
 	}
 

@@ -36,11 +36,13 @@ type release int
 
 // The first releases whose files have a feature.
 const (
+	firstRelease   release = 2
 	withBackups    release = 3
 	withClients    release = 4 // API tokens and PKCS#11 clients
 	withDomains    release = 5 // key domains, revocation lists, isolated slots and replicas
 	withSpareCodes release = 6 // spare codes, sealed keys and wrapping keys
 	withExports    release = 7 // exports, import keys, records of uses, sets of policies, a package and an offline machine
+	withCalls      release = 7 // the recorded calls of a client
 )
 
 func (r release) String() string { return fmt.Sprint("protocol", int(r)) }
@@ -143,7 +145,7 @@ func newReleased(t *testing.T, r release, dir, name string, change func(*config.
 }
 
 // The data directory opens with its stored codes, keys, accounts and audit log, and the node continues in the current protocol.
-func TestReleasedNode(t *testing.T) { eachRelease(t, withBackups, testReleasedNode) }
+func TestReleasedNode(t *testing.T) { eachRelease(t, firstRelease, testReleasedNode) }
 
 func testReleasedNode(t *testing.T, r release) {
 	dir := t.TempDir()
@@ -163,8 +165,11 @@ func testReleasedNode(t *testing.T, r release) {
 	n.checkKeys("node1", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Slot == releasedCard })) // no file has the card
 	n.checkState()
 	n.must("", "audit", "verify", r.file("audit.jsonl"), "--owner", filepath.Join(dir, "data", "owner.pem"))
-	if r >= withClients {
+	if r >= withCalls {
 		n.replayUses()
+	}
+	if r >= withClients {
+		n.checkEnrollments()
 	}
 	if r >= withSpareCodes {
 		n.checkStoredTokens()
@@ -251,7 +256,7 @@ func testReleasedBackup(t *testing.T, r release) {
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
 	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" || k.Label == "sealed" }))
 	n.checkState()
-	if r >= withClients {
+	if r >= withCalls {
 		n.replayChanges()
 	}
 	if r >= withSpareCodes {
@@ -266,7 +271,7 @@ func (n *releasedNode) checkKeys(name string, want []releasedKey) {
 	var got []releasedKey
 	if !await.Within(time.Minute, func() bool {
 		var list []coverage.KeyCoverage
-		if err := json.Unmarshal([]byte(n.must("", "coverage", "-o", "json")), &list); err != nil {
+		if err := json.Unmarshal([]byte(n.must("", "keys", "list", "-o", "json")), &list); err != nil {
 			t.Fatal(err)
 		}
 		got = nil
@@ -346,8 +351,8 @@ func (n *releasedNode) checkState() {
 
 	n.must("", "apps", "show", "ca")
 	if n.from >= withClients {
-		n.must("", "signing", "show", "program")
-		n.must("", "signing", "show", "release")
+		n.must("", "clients", "show", "program")
+		n.must("", "clients", "show", "release")
 		if out := n.must("", "escrow"); !strings.Contains(out, "web-renamed") {
 			t.Errorf("escrow:\n%s", out)
 		}
@@ -383,9 +388,13 @@ func (n *releasedNode) checkState() {
 	}
 
 	slices.Reverse(entries)
-	end := slices.IndexFunc(entries, func(e fsm.Entry) bool { return e.Act == "backup.code" })
+	act := "backup.code"
+	if n.from < withBackups {
+		act = "app.put"
+	}
+	end := slices.IndexFunc(entries, func(e fsm.Entry) bool { return e.Act == act })
 	if end < 0 || entries[0].Seq != 1 || !bytes.Contains(exported, []byte(entries[end].Hash)) {
-		t.Fatalf("the audit log of %d entries does not lead to the exported entry for the recovery code (%d)", len(entries), end)
+		t.Fatalf("the audit log of %d entries does not lead to the exported entry for %s (%d)", len(entries), act, end)
 	}
 
 	for i, e := range entries[1:] {

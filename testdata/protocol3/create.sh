@@ -26,7 +26,7 @@ pack() { tar -czf "$out/$1" --owner=0 --group=0 --sort=name --exclude=keyferry.l
 force() { echo "FORCE NODE1 TO RULE WITHOUT NODE2 AND NODE3" | on 1 cluster recover --force; }
 serve() { "$program" serve --config node1/keyferry.toml 2>>node1/keyferry.log & }
 
-# The files contain these ports, and the tests reserve them: see releasedPeers.
+# The files contain these ports, and the tests reserve them: see releasedPorts.
 "$program" demo --dir . --port-base 31440 --ready ready.json &
 demo=$!
 await test -s ready.json
