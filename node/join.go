@@ -137,6 +137,13 @@ func (m *Member) learn(ctx context.Context) {
 
 // accept checks what a member answered before any of it is kept.
 func (n *Node) accept(rec *identityRecord, a joinAnswer, request []byte) error {
+	for _, member := range a.Members {
+		if member.Protocol < fsm.MinProtocol {
+			return fmt.Errorf("node %s runs a version before 1.2.0, which cannot work with this one. In that cluster, remove node %s again. "+
+				"Then stop all its nodes, upgrade them together, and invite this node again", member.Name, n.cfg.Name)
+		}
+	}
+
 	poc, err := x509.ParseCertificate(a.Cluster.Owner)
 	if err != nil {
 		return fmt.Errorf("the owner certificate that came back cannot be read: %w", err)

@@ -475,5 +475,7 @@ var explanations = map[*Kind]string{
 		"[Decide which cluster to keep](node-recovery.md#if-there-are-two-clusters), and let the nodes of the other cluster join it.",
 	upgrading: "The cluster keeps working as it did with the older version. " +
 		"The functions of the new version become available once you have [upgraded every node](../guides/upgrade.md#on-each-node). " +
-		"Until then, you can still [return an upgraded node to the older version](../guides/upgrade.md#go-back).",
+		"Until then, you can still [return an upgraded node to the older version](../guides/upgrade.md#go-back). " +
+		"If a node has last run [a version before 1.2.0](../guides/upgrade.md#from-a-version-before-120), the alert is urgent instead: " +
+		"nothing can be changed until you have upgraded and started that node, or removed it.",
 }

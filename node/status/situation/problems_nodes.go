@@ -115,10 +115,21 @@ var (
 			"Use the same time source on all nodes."})
 )
 
+// upgradeProblem reports the nodes that are not upgraded yet. That is urgent if their version cannot work with this one.
+func (v *Situation) upgradeProblem(older []string) Problem {
+	p := upgrading.problem("", "").
+		withText("The cluster is being upgraded: %s still %s an older version.", words.And(older), inflect(len(older), "runs", "run"))
+	if !v.State.NeedsUpgrade() {
+		return p
+	}
+
+	return p.withSeverity(Bad).withRemedy("Nothing can be changed while a node has last run a version before 1.2.0. " +
+		"Upgrade and start each such node, or remove it if it is gone for good.")
+}
+
 func (v *Situation) nodeProblems() (list []Problem) {
 	if older := v.State.Older(); len(older) > 0 {
-		list = append(list, upgrading.problem("", "").
-			withText("The cluster is being upgraded: %s still %s an older version.", words.And(older), inflect(len(older), "runs", "run")))
+		list = append(list, v.upgradeProblem(older))
 	}
 
 	for _, name := range v.offline() {
