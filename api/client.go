@@ -192,5 +192,5 @@ func (c *Client) unexpected(status int) error {
 	case status >= http.StatusInternalServerError || status == http.StatusRequestEntityTooLarge:
 		return fmt.Errorf("a proxy at %s has answered %s: check the proxy and the node, and whether a change was made before you repeat it", c.base, text)
 	}
-	return fmt.Errorf("%s is not the API of Keyferry (%s): check the URL, and upgrade the node if its version has no API tokens", c.base, text)
+	return fmt.Errorf("%s is not the API of Keyferry (%s): check the URL", c.base, text)
 }

@@ -436,8 +436,8 @@ reboot_all_machines() {
 	new_key_travels node1 web rebooted
 }
 
-# The old guide had root copy the program, write the configuration and start the daemon by hand.
-move_a_node_of_b7f3075() {
+# Root has copied the program of the last release, written the configuration and started the daemon by hand.
+move_a_node_to_the_package() {
 	local key
 	create node4 "$tarball"
 	boot node4
@@ -457,7 +457,7 @@ move_a_node_of_b7f3075() {
 		path = "/usr/lib/softhsm/libsofthsm2.so"
 	END
 	on node4 'systemd-run --unit=by-hand keyferry serve'
-	await expect b7f3075 on node4 'keyferry status'
+	await expect cc8d90b7 on node4 'keyferry status'
 	on node4 'keyferry init; keyferry slots create old'
 	key=$(on node4 'keyferry keys create old --label root' | sed -n 's/^Fingerprint *//p')
 	on node4 'keyferry apps add app --slot old --codes file --owner nobody; keyferry apps show app'

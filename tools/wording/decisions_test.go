@@ -25,8 +25,7 @@ var readsText = map[string]string{
 	"node/backups.describeS3Error":     "S3 servers",
 	"node/backups.refusesCondition":    "S3 servers",
 
-	// Released programs and their data.
-	"api.send":                        "an older daemon has no code for an unknown operation",
+	// Stored data.
 	"node/status/words.RestartReason": "the stored reason, which webhooks get",
 	"node/hsms/rehearsal.record":      "the results of self-tests have no field for the failed call",
 

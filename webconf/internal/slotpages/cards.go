@@ -133,16 +133,6 @@ func cardRegistered(c *base.Call, check string, err error) error {
 	return c.Done(base.CardsPath, "The card "+check+" is registered. Write this check value on it.")
 }
 
-// addPastedCard accepts the answer to any open request, as the form of earlier releases sends it.
-func addPastedCard(c *base.Call) error {
-	f := c.ReadForm("register", "answer")
-	check, err := c.Member.Backups.AddCard(c.Request().Context(), c.Actor, []byte(f.Secret("answer")))
-	if err := cardRegistered(c, check, err); err != nil {
-		return c.ShowAgain(f, "", err, showCards)
-	}
-	return nil
-}
-
 func chooseCards(c *base.Call) error {
 	f := c.ReadForm("choose")
 	need, err := strconv.Atoi(f.Text("need"))

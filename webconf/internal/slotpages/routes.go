@@ -93,7 +93,6 @@ func cardRoutes() []base.Route {
 		base.Post(base.CardsPath+"/request", fsm.MayManageBackups, requestCard),
 		base.Get(base.CardsPath+"/requests/:id", fsm.MayManageBackups, backupCardPage),
 		base.Post(base.CardsPath+"/requests/:id", fsm.MayManageBackups, addCard),
-		base.Post(base.CardsPath+"/answer", fsm.MayManageBackups, addPastedCard),
 		base.Post(base.CardsPath+"/remove", fsm.MayManageBackups, removeCard),
 
 		base.Post("/activate/card", fsm.MayActivate, activateWithCard),
