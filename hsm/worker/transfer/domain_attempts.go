@@ -205,7 +205,8 @@ func (t attemptKeys) extracts(h pkcs11.ObjectHandle, err error) bool {
 // publicWrapper returns the template of an RSA public key that may wrap.
 func publicWrapper(more ...*pkcs11.Attribute) p11.Attributes {
 	return append(p11.Attributes{p11.Attr(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), p11.Attr(pkcs11.CKA_KEY_TYPE, pkcs11.CKK_RSA), inSession,
-		p11.Attr(pkcs11.CKA_WRAP, true), p11.Attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)), p11.Attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
+		p11.Attr(pkcs11.CKA_WRAP, true), p11.Attr(pkcs11.CKA_MODULUS, bytes.Repeat([]byte{0xc1}, 256)),
+		p11.Attr(pkcs11.CKA_PUBLIC_EXPONENT, []byte{1, 0, 1})}, more...)
 }
 
 // wraps reports whether kek wraps the key h by any of the mechanisms.
