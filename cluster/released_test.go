@@ -101,7 +101,7 @@ func testReleasedLog(t *testing.T, files string, released int) {
 	renamed := false
 	renewed := false
 	for _, e := range logEntries(t, c) {
-		// The id of a request covers these bytes, and the leader encodes them again: see protocolSenders.
+		// The id of a request covers these bytes, and the leader encodes them again: see State.KeepsCommandBytes.
 		if data, err := json.Marshal(e.Command); err != nil || !bytes.Equal(data, e.Data) {
 			t.Errorf("%s is now encoded as\n%s\nand was\n%s (%v)", e.Kind, data, e.Data, err)
 		}
@@ -117,7 +117,7 @@ func testReleasedLog(t *testing.T, files string, released int) {
 		}
 	}
 
-	for _, h := range s.Keys["demo-ca"]["node1"].Keys {
+	for _, h := range s.Keys["demo-ca"]["node1"].List().All() {
 		renewed = renewed || len(h.CertsGone) > 0
 	}
 
