@@ -44,7 +44,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 # The roots are built once, from Debian's mirror. Remove them to get current ones.
 DEBIAN ?= bookworm trixie
 ROOTS  ?= bin/roots
-test-install: override OLD := b7f3075
+test-install: override OLD := cc8d90b7
 test-install: $(if $(DEB),,deb) ## the package under a real systemd, on clean machines of each DEBIAN; needs root or sudo; DEB names an existing package, with the client's beside it; KEEP=1 keeps them running
 	@.ci/install systemd-container mmdebstrap debian-archive-keyring iproute2 procps
 	$(BUILD_OLD)
