@@ -57,7 +57,13 @@ func open(t testing.TB, cfg Config) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.Close)
+
+	signLast := func() {
+		if m, err := n.Member(); err == nil {
+			m.Trail.SignLast()
+		}
+	}
+	nodetest.CloseAtEnd(t, signLast, n.Close)
 	return n
 }
 

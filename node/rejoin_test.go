@@ -18,6 +18,9 @@ import (
 
 func stopAll(members ...*Member) {
 	for _, m := range members {
+		m.Trail.SignLast() // while they have a majority, for which the last one would wait
+	}
+	for _, m := range members {
 		m.node.Close()
 	}
 }

@@ -103,7 +103,12 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.Close)
+	signLast := func() {
+		if m, err := n.Member(); err == nil {
+			m.Trail.SignLast()
+		}
+	}
+	nodetest.CloseAtEnd(t, signLast, n.Close)
 	if a.web, err = New(Config{Node: n, Log: log}); err != nil {
 		t.Fatal(err)
 	}
