@@ -24,8 +24,10 @@ CORES    := $(shell nproc)
 JOBS     ?= 3
 PARALLEL ?= $(shell echo $$(( $(CORES) < 6 ? $(CORES) + 1 : 6 )))
 
-# The longest suites come first. Each keeps the events of "go test -json" in RESULTS. With -exec, no result comes from Go's cache.
-REST    := test-packages test-daemons test-console test-nodes test-explore test-deb test-sequential test-raft test-race-nodes
+# The tests of nodes mostly wait, and would leave the processors idle at the end of a run. So they come first, then the longest suites.
+REST := test-nodes test-packages test-daemons test-console test-deb test-explore test-sequential test-raft test-race-nodes
+
+# Each suite keeps the events of "go test -json" in RESULTS. With -exec, no result comes from Go's cache.
 RESULTS := bin/test-results
 GO_TEST  = bin/gotestsum --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
 	$(GO) test -json -vet=off -count=1 -exec '"$(CURDIR)/bin/testrun" exec' -parallel $(PARALLEL) -timeout 70m
