@@ -122,9 +122,10 @@ func TestImportAccountsForEachList(t *testing.T) {
 		"no release by another name": {files: []file{{held, renamed}}, otherName: true, want: "1=6 2=1* 9", says: "stay on hold: 1"},
 		"another name":               {files: []file{{renamed}}, want: "1", says: "refused: the CRL 8 of 2026-12-28 04:00 UTC has this key's signature"},
 		"another name, accepted":     {files: []file{{renamed}}, otherName: true, want: "2=1* 9", says: "names the issuer CN=CA 2"},
-		"another key":                {files: []file{{{number: 7}, {number: 8, key: 1, name: " 2"}}}, want: "8", says: "1 CRL that this key has not signed, of CN=CA 2"},
-		"an unknown extension":       {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
-		"from the future":            {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
+		"another key": {files: []file{{{number: 7}, {number: 8, key: 1, name: " 2"}}}, want: "8",
+			says: "1 CRL that this key has not signed, of CN=CA 2"},
+		"an unknown extension": {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
+		"from the future":      {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
 	} {
 		s := stateWithCA(t)
 		said := ""
