@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -21,6 +22,9 @@ type recordedEntry struct {
 	State string          `json:"state"`
 	Audit string          `json:"audit"` // of the last audit entry
 	Entry json.RawMessage `json:"entry"`
+
+	// Snapshot takes the place of Entry where a restore has made a new cluster from the state.
+	Snapshot string `json:"snapshot"`
 }
 
 // Each entry that a release could have written still leads to the same state and the same audit chain.
@@ -95,12 +99,22 @@ func replayRecording(t *testing.T, entries []recordedEntry) {
 }
 
 func replayEntry(s *fsm.State, recorded recordedEntry) (*fsm.State, error) {
-	e, err := fsm.DecodeLogEntry(recorded.Entry)
-	if err != nil {
-		return nil, fmt.Errorf("decode the entry: %w", err)
+	var next *fsm.State
+	var refusal error
+	if recorded.Snapshot != "" {
+		restored, err := fsm.ReadSnapshot(strings.NewReader(recorded.Snapshot))
+		if err != nil {
+			return nil, fmt.Errorf("read the snapshot of a restore: %w", err)
+		}
+		next = restored
+	} else {
+		e, err := fsm.DecodeLogEntry(recorded.Entry)
+		if err != nil {
+			return nil, fmt.Errorf("decode the entry: %w", err)
+		}
+		next, refusal = fsm.Next(s, recorded.Index, e)
 	}
 
-	next, refusal := fsm.Next(s, recorded.Index, e)
 	last := next.Audit[len(next.Audit)-1]
 	if hash := last.Hash[:recordedHashLength]; hash != recorded.Audit {
 		return nil, fmt.Errorf("the audit chain ends with %s, want %s; refusal: %v; last audit entry: %+v", hash, recorded.Audit, refusal, last)
