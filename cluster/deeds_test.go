@@ -85,7 +85,7 @@ func (d deed) stage(s *fsm.State) int {
 	case "seat":
 		_, there = s.Slots[name]
 	case "key":
-		_, there = s.Keys["payments"][d.home()].Keys[name]
+		_, there = s.Keys["payments"][d.home()].List().Lookup(name)
 	case "package":
 		_, there = s.Packages[name]
 	case "approval":

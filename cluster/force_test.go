@@ -64,7 +64,7 @@ func TestForce(t *testing.T) {
 		w.wait("node1 leads alone", func() bool { return m.Status().Role == "leader" })
 		w.apply("node1", putApp("after"), anna)
 		s := m.State()
-		if len(s.Nodes) != 1 || s.Apps["half"].Name == "" || len(s.Keys["payments"]["node1"].Keys) != 1 || s.Cluster.Generation == "" {
+		if len(s.Nodes) != 1 || s.Apps["half"].Name == "" || s.Keys["payments"]["node1"].List().Len() != 1 || s.Cluster.Generation == "" {
 			t.Errorf("nodes %v, apps %v", sorted(s.Nodes), sorted(s.Apps))
 		}
 		f, left := s.LeftBehind(testNode("node2").Key)

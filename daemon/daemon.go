@@ -97,7 +97,6 @@ func (d *daemon) serve(ctx context.Context, opts Options, recent *support.Log, h
 	// The node opens its store, its modules and, if it is a member, its part in the cluster.
 	nc := d.cfg.Node(d.version)
 	nc.Log = d.log
-	nc.CompactKeys = true
 	nc.StartAgent = agentStarter(d.cfg.CodesDir)
 	if err := hsm.LockMemory(); err != nil && hsm.Swaps() {
 		d.log.Warn("codes in memory can be written to the swap space of this machine", "error", err)

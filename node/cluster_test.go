@@ -46,8 +46,7 @@ func testConfig(t testing.TB, dir, name string) Config {
 		WebURL: "https://" + freeAddress(t), Modules: []ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}},
 		RestartDir: filepath.Join(dir, "restart.d"), WeakHashes: true, BackupQuiet: nodetest.NoBackupFollows,
 		Heartbeat: nodetest.Heartbeat, Silence: nodetest.Silence, SelfTest: nodetest.SelfTestOnce(soft.Path),
-		CompactKeys: true, // as in the daemon
-		Log:         slog.New(slog.NewTextHandler(nodetest.Output(t), &slog.HandlerOptions{Level: level})).With("node", name),
+		Log: slog.New(slog.NewTextHandler(nodetest.Output(t), &slog.HandlerOptions{Level: level})).With("node", name),
 	}
 }
 

@@ -273,8 +273,7 @@ func (m *Member) newHost() *acts.Host {
 func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 	n := m.node
 	replica, err := cluster.Open(cluster.Config{Dir: n.clusterDir(), Member: n.resumed, Log: n.log.With("part", "cluster"), Protocol: n.cfg.Protocol,
-		Fault: n.cfg.Fault, Write: n.cfg.Write, SnapshotEvery: n.cfg.SnapshotEvery, Heartbeat: n.cfg.Heartbeat, Silence: n.cfg.Silence,
-		CompactKeys: n.cfg.CompactKeys})
+		Fault: n.cfg.Fault, Write: n.cfg.Write, SnapshotEvery: n.cfg.SnapshotEvery, Heartbeat: n.cfg.Heartbeat, Silence: n.cfg.Silence})
 	if err != nil {
 		return err
 	}

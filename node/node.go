@@ -97,9 +97,6 @@ type Config struct {
 	// LibraryOwner is whose libraries count as root's: tests that are not root have their own.
 	LibraryOwner int
 
-	// CompactKeys is that of the cluster.Config. The daemon sets it.
-	CompactKeys bool
-
 	// SnapshotEvery is that of the cluster.Config.
 	SnapshotEvery time.Duration
 

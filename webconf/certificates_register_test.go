@@ -74,7 +74,7 @@ func manyCertificates(keys int) *situation.Situation {
 			summary.KeyID = "id"
 		}
 		h.Summaries = fsm.ListOf(summary)
-		v.State.Keys["Slot01"]["node1"].Keys[h.Fingerprint] = h
+		v.State.Keys["Slot01"]["node1"] = v.State.Keys["Slot01"]["node1"].WithKey(h.Fingerprint, h)
 	}
 
 	for i := range 4 * keys {

@@ -117,7 +117,7 @@ func (c *randomCluster) addKeys(r *rand.Rand, label string) {
 				lacked[i] = true
 			}
 		}
-		c.State.Keys[label][name] = fsm.Inventory{Keys: keys, Reported: long}
+		c.State.Keys[label][name] = fsm.Inventory{Reported: long}.WithKeys(keys)
 	}
 
 	if label != isolatedSlot {

@@ -139,7 +139,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 		overview("after a node has gone offline", func() { m.seen = model.Set(m.seen, "node2", acts.Seen{Last: time.Now()}) })
 		overview("after a node has lost the keys of all slots", func() {
 			for label := range m.state.Slots {
-				m.state = model.WithInventory(m.state, label, "node3", func(inv *fsm.Inventory) { inv.Keys = nil })
+				m.state = model.WithInventory(m.state, label, "node3", func(inv *fsm.Inventory) { *inv = inv.WithKeys(nil) })
 			}
 		})
 		allPages("after a new key, while that node lacks them", newKey)

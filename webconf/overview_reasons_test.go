@@ -44,7 +44,7 @@ func onlyOnNode1(v *situation.Situation) {
 func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 	fp := k.Key.Fingerprint
 	held := map[string]fsm.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
-	v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: held}}
+	v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(held)}
 	file := fsm.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
 	v.State.Backup.Keys = map[string]fsm.BackedUp{"node1 " + k.Slot: {Files: []fsm.StoredBackup{file}}}
 }

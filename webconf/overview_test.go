@@ -55,14 +55,16 @@ func TestOverview(t *testing.T) {
 			"bad: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed > keys_unusable"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
-			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
+			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+				"0a": {Fingerprint: "0a", Label: "root", Extractable: true}})}
 		}, "bad: 2 keys are usable, and 2 are in a closed slot. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
 			[]string{"slot_closed > keys_unusable keys_not_backed_up"}},
 		"a key cannot leave its HSM": {func(v *situation.Situation) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			k.Stays = true
-			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"0a": {Fingerprint: "0a", Obstacle: "not extractable"}}}}
+			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+				"0a": {Fingerprint: "0a", Obstacle: "not extractable"}})}
 		}, "warn: All 4 keys are usable, but 1 is missing on node2. 1 key is in no backup.", "warn ok bad warn", "ok warn ok",
 			[]string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },

@@ -275,9 +275,9 @@ func TestCopiesOfASlot(t *testing.T) {
 		for name, seat := range v.State.Slots[k.Slot].Seats {
 			seat.Receiver = "statement"
 			v.State.Slots[k.Slot].Seats[name] = seat
-			report := fsm.Inventory{Keys: map[string]fsm.Held{}}
+			report := fsm.Inventory{}
 			if name == "node1" || c.reported {
-				report.Keys[k.Key.Fingerprint] = fsm.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle}
+				report = report.WithKey(k.Key.Fingerprint, fsm.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle})
 			}
 			v.State.Keys[k.Slot][name] = report
 		}

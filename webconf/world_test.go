@@ -93,8 +93,7 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 		WebURL: "https://" + console.Addr().String(), Modules: []node.ModuleConfig{{Name: "softhsm", Path: a.soft.Path, Env: a.soft.Env}},
 		RestartDir: restart, CodesDir: filepath.Join(codes, "codes"), Log: log, WeakHashes: true, BackupQuiet: nodetest.NoBackupFollows,
 		Heartbeat: nodetest.Heartbeat, Silence: nodetest.Silence, SelfTest: nodetest.SelfTestOnce(a.soft.Path),
-		CompactKeys: true, // as in the daemon
-		Kubernetes:  []apps.KubernetesConfig{{Name: "prod"}}, Webhooks: []apps.WebhookConfig{{Name: "deployer"}},
+		Kubernetes: []apps.KubernetesConfig{{Name: "prod"}}, Webhooks: []apps.WebhookConfig{{Name: "deployer"}},
 	}
 	for _, f := range change {
 		f(&cfg)

@@ -21,9 +21,9 @@ func crowded(b *testing.B) *State {
 		s = play(b, s, step{"node1", anna, &SetSync{Slot: label, Sync: SyncPolicy{Mode: Automatic}}})
 	}
 
-	held := Inventory{Keys: map[string]Held{}}
+	held := Inventory{}
 	for i := range 5000 {
-		held.Keys[fmt.Sprint("key-", i)] = testHeld(fmt.Sprint("key-", i))
+		held = held.WithKey(fmt.Sprint("key-", i), testHeld(fmt.Sprint("key-", i)))
 	}
 
 	for node := range s.Nodes {

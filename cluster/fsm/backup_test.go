@@ -157,7 +157,7 @@ func TestRestoreOnSameHSM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(next.Slots["payments"].Seats) != 1 || len(next.Keys["payments"]["node1"].Keys) != 1 ||
+	if len(next.Slots["payments"].Seats) != 1 || next.Keys["payments"]["node1"].List().Len() != 1 ||
 		!bytes.Equal(next.Cluster.Owner, s.Cluster.Owner) || !next.Nodes["node1"].Joined.Equal(s.Nodes["node1"].Joined) {
 		t.Errorf("slots: %+v", next.Slots)
 	}

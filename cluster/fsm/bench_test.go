@@ -26,7 +26,7 @@ func large(b *testing.B, n int) *State {
 			s = play(b, s, step{node, Actor{Kind: ByNode, Name: node}, c})
 		}
 	}
-	return CompactKeys(s, new(State))
+	return s
 }
 
 // One new key in a slot of 5,000: decode and apply.
@@ -78,7 +78,7 @@ func planned(b *testing.B, slots int) (s *State, logged int) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				s = CompactKeys(next, s)
+				s = next
 				logged += len(entry)
 			}
 		}

@@ -47,7 +47,7 @@ func domainsAll(s *State) {
 	key.Protected = true
 	key.Born = true
 	key.ProtectedSince = epoch
-	inv.Keys = with(inv.Keys, key.Fingerprint, key)
+	inv = inv.WithKey(key.Fingerprint, key)
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 }
 

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/reconcile"
-	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // Inventory is what one node holds in one slot.
 type Inventory struct {
-	Keys     map[string]Held `json:"keys"`              // by fingerprint; empty with cluster.Config.CompactKeys, so prefer List
-	Reported time.Time       `json:"reported,omitzero"` // when the node last said that this is all; zero: never
-	Loose    int             `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
+	list KeyList // see List
+
+	Reported time.Time `json:"reported,omitzero"` // when the node last said that this is all; zero: never
+	Loose    int       `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
 
 	Incomplete bool `json:"listing_incomplete,omitempty"` // the module's searches leave out objects, so the token may have more keys
 
@@ -52,8 +52,6 @@ type Inventory struct {
 	Losing bool `json:"losing,omitempty"` // a mass deletion has raised an alert, and the node has not said yet that no more keys follow
 
 	Left string `json:"left,omitempty"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
-
-	compact cow.Map[compactKey] // instead of Keys; see keys_list.go
 }
 
 // Full reports whether the node lists as many keys as it can, so that its token may have more.
@@ -213,7 +211,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		s.noteRemoved(c, &held, m)
 		put := s.notePut(c, &held, m)
 		purposes = s.reportedPurposes(put)
-		held.setList(held.List().with(c.Remove, put, s.Keys[c.Slot]))
+		held.list = held.list.with(c.Remove, put, s.Keys[c.Slot])
 		if n := held.List().Len(); n > maxKeys {
 			return refuse("keys-full", c.Slot, m.Node, n, maxKeys)
 		}
@@ -302,9 +300,6 @@ func (s *State) completeKey(slot string, held *Inventory, h Held, m Meta) Held {
 	} else {
 		s.versionEntry(slot, &h, old, m.Time)
 	}
-	if listed := held.List(); listed.plain != nil || listed.Len() == 0 { // a compact list shares more than that
-		h = s.shared(slot, h)
-	}
 	return h
 }
 
@@ -321,18 +316,6 @@ func (s *State) reportedPurposes(put []Held) map[string]string {
 		}
 	}
 	return purposes
-}
-
-// shared is h with the same text in memory as on a node that holds the same: of a hundred nodes, one copy is kept.
-func (s *State) shared(slot string, h Held) Held {
-	for _, inv := range s.Keys[slot] {
-		if other, has := inv.List().Lookup(h.Fingerprint); has {
-			if other.Since, other.CertsSince = h.Since, h.CertsSince; other == h {
-				return other
-			}
-		}
-	}
-	return h
 }
 
 // miss remembers a key that is gone. When there is no room, the oldest memory goes.

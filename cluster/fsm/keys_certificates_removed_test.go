@@ -20,7 +20,7 @@ func newCertifying(t *testing.T) *certifying {
 	fresh := testHeld("key-1")
 	fresh.Certs = ""
 	fresh.Certificates = 0
-	s.Keys["payments"]["node1"].Keys["key-1"] = fresh
+	s.Keys["payments"]["node1"] = s.Keys["payments"]["node1"].WithKey("key-1", fresh)
 	return &certifying{t: t, s: s}
 }
 

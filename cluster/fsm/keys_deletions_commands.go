@@ -140,7 +140,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 			if bare { // its certificates are copied back from other nodes
 				h := inv.List().Get(fp)
 				h.undelete(m.Time)
-				inv.setList(inv.List().with(nil, []Held{h}, s.Keys[c.Slot]))
+				inv.list = inv.list.with(nil, []Held{h}, s.Keys[c.Slot])
 			}
 
 			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), func(act string) bool { return s.Covers(c.Slot, act) }) {

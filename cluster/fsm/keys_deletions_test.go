@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -289,7 +288,7 @@ func TestDeletedCertificates(t *testing.T) {
 	}
 
 	kept := play(t, s, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}).Keys["zones"]
-	if one, two := kept["node1"].Keys["ksk"], kept["node2"].Keys["ksk"]; !one.Behind(two) || two.Behind(one) || len(kept["node1"].Bared) != 0 {
+	if one, two := kept["node1"].List().Get("ksk"), kept["node2"].List().Get("ksk"); !one.Behind(two) || two.Behind(one) || len(kept["node1"].Bared) != 0 {
 		t.Errorf("node1 does not get them back: %+v, %+v", one, two)
 	}
 
@@ -342,7 +341,7 @@ func TestEarlierDeletionIsNotFollowed(t *testing.T) {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, gone.Keys["zones"]["node2"].Gone)
 		}
 
-		found := maps.Values(s.Keys["zones"]["node2"].Keys)
+		found := s.Keys["zones"]["node2"].List().Values()
 		reports, _ := s.Report("zones", "node2", found, nil, 0)
 		for _, r := range reports {
 			s = play(t, s, step{"node2", daemon2, r})

@@ -9,7 +9,7 @@ import (
 
 func TestEntriesGetTheIndexOfTheirReport(t *testing.T) {
 	s := travelState(t)
-	held := func(s *State) Held { return s.Keys["payments"]["node1"].Keys["key-1"] }
+	held := func(s *State) Held { return s.Keys["payments"]["node1"].List().Get("key-1") }
 	rename := func(seen Held, label string) step {
 		seen.Stored = label
 		seen.Entry = reconcile.Entry{ID: reconcile.Name{Digest: "01"}, Label: reconcile.Name{Digest: label, Version: reconcile.Pending}}.Encode()

@@ -76,8 +76,8 @@ func TestReportAnything(t *testing.T) {
 			}
 		}
 
-		if got := s.Keys["payments"]["node1"]; len(got.Keys) != len(found) || got.Reported.IsZero() {
-			t.Fatalf("seed %d: %d of %d keys are listed", seed, len(got.Keys), len(found))
+		if got := s.Keys["payments"]["node1"]; got.List().Len() != len(found) || got.Reported.IsZero() {
+			t.Fatalf("seed %d: %d of %d keys are listed", seed, got.List().Len(), len(found))
 		}
 	}
 }
@@ -149,7 +149,7 @@ func TestMoreKeysThanListed(t *testing.T) {
 		t.Fatalf("after two were removed, %d keys are left out", unlisted)
 	}
 
-	held := s.Keys["payments"]["node1"].Keys
+	held := s.Keys["payments"]["node1"].List().Map()
 	if got := slices.Sorted(maps.Keys(held))[:3]; len(held) != maxKeys || !slices.Equal(got, []string{"a00000", "a00001", "m00000"}) {
 		t.Errorf("%d keys are listed, the first ones %q", len(held), got)
 	}

@@ -2,44 +2,24 @@ package fsm
 
 import (
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"testing"
 )
 
-// Nodes must agree, whichever form their lists have.
-func TestCompactKeysChangeNoResult(t *testing.T) {
-	again := []step{
-		{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("a"), testHeld("b"), testHeld("a")}}},
-		{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"a", "b", "a", "unknown"}, Put: []Held{testHeld("b")}}},
-	}
-	plain := new(State)
-	compact := new(State)
-	compacted := false
-	for i, st := range slices.Concat(history(), again, succession()) {
-		plain = play(t, plain, st)
-		compact = CompactKeys(play(t, compact, st), compact)
-		if plain.Hash() != compact.Hash() {
-			t.Fatalf("step %d, %s, gives another state", i, st.cmd.Kind())
-		}
-
-		for slot, held := range compact.Keys {
-			for node, inv := range held {
-				if len(inv.Keys) > 0 || !maps.Equal(inv.List().Map(), plain.Keys[slot][node].Keys) {
-					t.Fatalf("after step %d, %s has %v in %s", i, node, inv.List().Map(), slot)
-				}
-				compacted = compacted || inv.List().Len() > 0
-			}
-		}
-	}
-
-	if !compacted {
-		t.Error("the history has no keys")
+// A report may name a key twice, and may remove a key that it then puts back.
+func TestReportWithRepeatedKeys(t *testing.T) {
+	s := play(t, new(State), history()...)
+	before := s.Keys["payments"]["node1"].List().Len()
+	s = play(t, s,
+		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("a"), testHeld("b"), testHeld("a")}}},
+		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"a", "b", "a", "unknown"}, Put: []Held{testHeld("b")}}})
+	if list := s.Keys["payments"]["node1"].List(); list.Has("a") || !list.Has("b") || list.Len() != before+1 {
+		t.Errorf("the node has the keys %v", sorted(list.Map()))
 	}
 }
 
-// withManyKeys returns a state in which node1 holds n more keys, in a plain list.
+// withManyKeys returns a state in which node1 holds n more keys.
 func withManyKeys(t testing.TB, n int) *State {
 	s := play(t, new(State), history()...)
 	keys := make([]Held, n)
@@ -48,7 +28,7 @@ func withManyKeys(t testing.TB, n int) *State {
 	}
 
 	inv := s.Keys["payments"]["node1"]
-	inv.setList(inv.List().with(nil, keys, nil))
+	inv.list = inv.list.with(nil, keys, nil)
 	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
 	return s
 }
@@ -56,13 +36,13 @@ func withManyKeys(t testing.TB, n int) *State {
 // A report must not copy the node's list, nor may finding its keys afterwards. That would take megabytes here.
 func TestReportCostsTheSameAmongManyKeys(t *testing.T) {
 	allocated := func(keys int) uint64 {
-		s := CompactKeys(withManyKeys(t, keys), new(State))
+		s := withManyKeys(t, keys)
 		report := step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}}}
 		var samples []uint64
 		for range 9 { // the least, because the counter includes other goroutines
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			next := CompactKeys(play(t, s, report), s)
+			next := play(t, s, report)
 			changed := map[string]struct{}{}
 			s.Keys["payments"]["node1"].List().AddChanges(changed, next.Keys["payments"]["node1"].List())
 			runtime.ReadMemStats(&after)
@@ -82,22 +62,20 @@ func TestReportCostsTheSameAmongManyKeys(t *testing.T) {
 }
 
 func BenchmarkKeyList(b *testing.B) {
-	plain := withManyKeys(b, 5000).Keys["payments"]["node1"].List()
-	prints := slices.Sorted(plain.Fingerprints())
-	for form, list := range map[string]KeyList{"plain": plain, "compact": plain.compacted(nil)} {
-		b.Run(form+"/lookup", func(b *testing.B) {
-			for i := 0; b.Loop(); i++ {
-				list.Get(prints[i%len(prints)])
-			}
-		})
-		b.Run(form+"/all", func(b *testing.B) {
-			for b.Loop() {
-				for _, h := range list.All() {
-					if h.Fingerprint == "" {
-						b.Fatal("a key has no fingerprint")
-					}
+	list := withManyKeys(b, 5000).Keys["payments"]["node1"].List()
+	prints := slices.Sorted(list.Fingerprints())
+	b.Run("lookup", func(b *testing.B) {
+		for i := 0; b.Loop(); i++ {
+			list.Get(prints[i%len(prints)])
+		}
+	})
+	b.Run("all", func(b *testing.B) {
+		for b.Loop() {
+			for _, h := range list.All() {
+				if h.Fingerprint == "" {
+					b.Fatal("a key has no fingerprint")
 				}
 			}
-		})
-	}
+		}
+	})
 }

@@ -70,7 +70,7 @@ func (s *State) setPurposes(slot string, uses map[string]string) {
 		}
 
 		if len(put) > 0 {
-			inv.setList(inv.List().with(nil, put, s.Keys[slot]))
+			inv.list = inv.list.with(nil, put, s.Keys[slot])
 		}
 		if len(put) > 0 || !cow.Same(gone, inv.Gone) {
 			s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))

@@ -50,7 +50,7 @@ func TestDeviceKeyDoesNotVanish(t *testing.T) {
 	s := play(t, twoTokens(t),
 		step{"node2", daemon2, &ReportKeys{Slot: "payments", Put: []Held{testHeld(own[0])}, Complete: true}},
 		step{"node2", daemon2, &ReportKeys{Slot: "payments", Remove: own, OfDevice: own, Complete: true}})
-	if inv := s.Keys["payments"]["node2"]; len(inv.Keys) != 3 || len(inv.Gone)+len(s.Vanished) > 0 {
-		t.Errorf("listed: %v; removed: %v; vanished: %v", sorted(inv.Keys), sorted(inv.Gone), sorted(s.Vanished))
+	if inv := s.Keys["payments"]["node2"]; inv.List().Len() != 3 || len(inv.Gone)+len(s.Vanished) > 0 {
+		t.Errorf("listed: %v; removed: %v; vanished: %v", sorted(inv.List().Map()), sorted(inv.Gone), sorted(s.Vanished))
 	}
 }

@@ -169,7 +169,7 @@ func TestTheftOfAMasterKey(t *testing.T) {
 		return is && k.Escrow && k.Key.Label == "key-2"
 	}
 
-	if _, has := s.Keys["payments"]["node2"].Keys["key-2"]; has {
+	if _, has := s.Keys["payments"]["node2"].List().Lookup("key-2"); has {
 		t.Fatal("node2 has the key itself")
 	}
 	if !listed(s, "node2") {

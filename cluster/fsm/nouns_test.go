@@ -244,22 +244,22 @@ func TestCodeFacts(t *testing.T) {
 func TestReportKeys(t *testing.T) {
 	s := play(t, new(State), history()...)
 	report := func(c ReportKeys) { s = play(t, s, step{"node2", daemon2, &c}) }
-	if held := s.Keys["payments"]["node2"]; !held.Reported.IsZero() || len(held.Keys) != 1 {
+	if held := s.Keys["payments"]["node2"]; !held.Reported.IsZero() || held.List().Len() != 1 {
 		t.Errorf("after half a report: %+v", held)
 	}
-	first := s.Keys["payments"]["node2"].Keys["key-1"].Since
+	first := s.Keys["payments"]["node2"].List().Get("key-1").Since
 	changed := testHeld("key-1")
 	changed.Label = "renamed"
 	report(ReportKeys{Slot: "payments", Put: []Held{changed, testHeld("key-3")}, Complete: true, Loose: 2})
 	held := s.Keys["payments"]["node2"]
-	if held.Reported.IsZero() || held.Loose != 2 || len(held.Keys) != 2 {
+	if held.Reported.IsZero() || held.Loose != 2 || held.List().Len() != 2 {
 		t.Errorf("after the report: %+v", held)
 	}
-	if k := held.Keys["key-1"]; k.Label != "renamed" || !k.Since.Equal(first) {
+	if k := held.List().Get("key-1"); k.Label != "renamed" || !k.Since.Equal(first) {
 		t.Errorf("a changed key is %+v, first seen %v", k, first)
 	}
 	report(ReportKeys{Slot: "payments", Remove: []string{"key-1", "key-9"}})
-	if got := sorted(s.Keys["payments"]["node2"].Keys); !slices.Equal(got, []string{"key-3"}) {
+	if got := sorted(s.Keys["payments"]["node2"].List().Map()); !slices.Equal(got, []string{"key-3"}) {
 		t.Errorf("keys are %v", got)
 	}
 	if got := s.Keys["payments"]["node2"].Reported; !got.Equal(held.Reported) {
@@ -352,7 +352,7 @@ func TestFull(t *testing.T) {
 			step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}}),
 		"keys": fill(t, func(s *State) {
 			keys := filled(nil, maxKeys, func(fp string) Held { return Held{Fingerprint: fp} })
-			s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", Inventory{Keys: keys}))
+			s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", Inventory{}.WithKeys(keys)))
 		},
 			step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1")}}}),
 		"accounts": fill(t, func(s *State) {

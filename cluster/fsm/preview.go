@@ -127,7 +127,7 @@ func (s *State) intendNames(c *BeginAct) {
 			if h, has := inv.List().Lookup(k.Fingerprint); has {
 				h.Label = c.Renamed.Label
 				h.ID = c.Renamed.ID
-				inv.setList(inv.List().with(nil, []Held{h}, s.Keys[c.Slot]))
+				inv.list = inv.list.with(nil, []Held{h}, s.Keys[c.Slot])
 				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // they are there. Lines of a Protocol that somebody runs stay as they are. A new field has a tag, since:"...".
 func TestFields(t *testing.T) {
 	want := readTable(t, filepath.Join("testdata", "fields.txt"))
-	roots := map[string]reflect.Type{"snapshot": reflect.TypeFor[State](), "meta": reflect.TypeFor[Meta]()}
+	roots := map[string]reflect.Type{"snapshot": reflect.TypeFor[State](), "meta": reflect.TypeFor[Meta](), "described": reflect.TypeFor[Held]()}
 	for name, k := range kinds {
 		roots[name] = reflect.TypeOf(k.make()).Elem()
 	}

@@ -60,7 +60,7 @@ func TestExpectKeys(t *testing.T) {
 
 func TestKeyThatALaterBackupHasGivenUpNeedsADecision(t *testing.T) {
 	s := play(t, new(State), history()...)
-	s.Keys = map[string]map[string]Inventory{"payments": {"node1": {Reported: epoch, Keys: map[string]Held{"lost-1": {Fingerprint: "lost-1"}}}}}
+	s.Keys = map[string]map[string]Inventory{"payments": {"node1": Inventory{Reported: epoch}.WithKeys(map[string]Held{"lost-1": {Fingerprint: "lost-1"}})}}
 	s.Backup.After = &Restored{Time: epoch, Backup: "backup-1", Nodes: []string{"node1"},
 		Slots: map[string]LostSlot{"payments": {Label: "payments", Keys: map[string]LostKey{"lost-1": {GivenUp: true}, "lost-2": {GivenUp: true}}}}}
 	if !s.KeyRevived("payments", "lost-1") || s.KeyRevived("payments", "lost-2") {

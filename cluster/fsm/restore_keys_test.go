@@ -17,7 +17,7 @@ func restoredPackage(destroyed ...string) Package {
 func TestKeysFromBackup(t *testing.T) {
 	s := ruled(t)
 	s.Policies = nil
-	s = play(t, s, step{"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: s.Keys["payments"]["node1"].Keys["key-1"].Label}})
+	s = play(t, s, step{"node1", anna, &DestroyKey{Slot: "payments", Key: "key-1", Label: s.Keys["payments"]["node1"].List().Get("key-1").Label}})
 	for name, c := range map[string]struct {
 		by     Actor
 		node   string

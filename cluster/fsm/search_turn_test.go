@@ -117,7 +117,7 @@ func (t *turn) report(p place, intended string) {
 	listed := t.s.Keys[p.slot][nodes[p.node]]
 	report := &ReportKeys{Slot: p.slot, Complete: true}
 	for key, o := range t.tokens[p.token].keys {
-		old, was := listed.Keys[prints[key]]
+		old, was := listed.List().Lookup(prints[key])
 		if !o.there() {
 			if was {
 				report.Remove = append(report.Remove, prints[key])

@@ -27,11 +27,11 @@ func ordersAll(s *State) {
 	inv.Attributes = map[string]PendingChange{"key-1": {Index: 9}}
 	change := AttributeRecord{Slot: "payments", Key: "key-1", Order: AttributeOrder{Key: subject, Public: subject, Revoke: 1}, Sources: []string{"node1"}}
 	s.AttributeRecords = map[string]AttributeRecord{"key-1 payments": change}
-	h := inv.Keys["key-1"]
+	h := inv.List().Get("key-1")
 	h.FromClients = h.Certs
 	s.Certificates[0].Label = []byte("ca")
 	s.Certificates[0].Evictable = true
-	inv.Keys["key-1"], s.Keys["payments"]["node1"] = h, inv
+	s.Keys["payments"]["node1"] = inv.WithKey("key-1", h)
 	s.Unmet = map[string]Unmet{"key-1 payments": {"payments", "key-1", "app", []string{NotExtractable}, true, true, "account/anna"}}
 	slot := s.Slots["payments"]
 	slot.DeliveryEnded = epoch
@@ -52,7 +52,7 @@ func TestFreezeOrders(t *testing.T) {
 		step{"node1", anna, keysAct("freeze", keyFreeze)})
 	_, err := try(t, s, step{"node1", daemon1, &FreezeKey{"change", "payments", []string{"node2"}, "new"}})
 	wantCode(t, err, NotFound)
-	wantCode(t, s.CheckFreeze("payments", "new", s.Keys["payments"]["node1"].Keys["new"].Since.Add(FreezeWithin+1)), Conflict)
+	wantCode(t, s.CheckFreeze("payments", "new", s.Keys["payments"]["node1"].List().Get("new").Since.Add(FreezeWithin+1)), Conflict)
 
 	s = play(t, s, step{"node1", daemon1, &FreezeKey{"freeze", "payments", []string{"node1", "node2"}, "new"}})
 	index := s.Index

@@ -20,7 +20,7 @@ func TestLeaveSlot(t *testing.T) {
 		step{"node1", anna, &DestroyKey{Slot: "payments", Key: "key-2", Label: "ca-2026"}},
 		step{"node1", anna, &RecordPackage{Package: testPackage("pkg-1", "node2", "node3")}})
 	left := play(t, s, step{"node2", daemon2, &LeaveSlot{Slot: "payments", Serial: "200"}})
-	if _, seated := left.Slots["payments"].Seats["node2"]; seated || len(left.Keys["payments"]["node2"].Keys) > 0 {
+	if _, seated := left.Slots["payments"].Seats["node2"]; seated || left.Keys["payments"]["node2"].List().Len() > 0 {
 		t.Errorf("node2 still has something in the slot: %+v", left.Keys["payments"]["node2"])
 	}
 

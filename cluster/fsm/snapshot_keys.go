@@ -11,6 +11,12 @@ import (
 // that hold the same keys, ninety-nine take next to nothing. First come the keys, as they are on some node, in the order
 // in which they were first reported; then for each node the numbers of those that it holds.
 
+// An inventoryRecord is an Inventory without its keys, which follow in records of their own.
+type inventoryRecord struct {
+	Keys *struct{} `json:"keys"` // always null, but part of the canonical form
+	Inventory
+}
+
 // heldKeys are keys that a node has first reported at one time, by the numbers of their descriptions.
 type heldKeys struct {
 	Since      time.Time `json:"since"`
@@ -104,12 +110,8 @@ func runs(numbers []int) (list []int) {
 	return list
 }
 
-// holds gives a node the described keys that a record names.
-func (h heldKeys) holds(i *Inventory, described []Held) error {
-	keys := i.keyMap()
-	if *keys == nil {
-		*keys = map[string]Held{}
-	}
+// holds adds the described keys that a record names to those of a node.
+func (h heldKeys) holds(keys map[string]Held, described []Held) error {
 	if len(h.Runs)%2 != 0 {
 		return fmt.Errorf("a run of keys has no end")
 	}
@@ -118,11 +120,11 @@ func (h heldKeys) holds(i *Inventory, described []Held) error {
 			return fmt.Errorf("keys %d to %d of %d", run[0], run[1], len(described))
 		}
 		for _, k := range described[run[0] : run[1]+1] {
-			if _, twice := (*keys)[k.Fingerprint]; twice {
+			if _, twice := keys[k.Fingerprint]; twice {
 				return fmt.Errorf("the key %q comes twice", clip(k.Fingerprint))
 			}
 			k.Since, k.CertsSince = h.Since, h.CertsSince
-			(*keys)[k.Fingerprint] = k
+			keys[k.Fingerprint] = k
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 )
 
 // ReadSnapshot reads what WriteSnapshot wrote. It takes at most maxSnapshot bytes, and nothing that it does not
@@ -58,7 +60,8 @@ type reader struct {
 	order string
 	ended bool
 
-	described []Held // the keys of a slot, before who holds them
+	described []Held          // the keys of a slot, before who holds them
+	keys      map[string]Held // of the inventory that is being read
 }
 
 // record reads record number n.
@@ -71,6 +74,7 @@ func (r *reader) record(n int, line []byte) error {
 		return fmt.Errorf("the format comes first, and once")
 	}
 	if raw.Type == "end" {
+		r.endInventory()
 		r.ended = true
 		return expect(raw.Value, n)
 	}
@@ -190,13 +194,7 @@ func (r *reader) readSlots(raw rawRecord) error {
 	case "seat":
 		return within(s.Slots, r.slot, func(slot *Slot) error { return set(&slot.Seats, raw.Key, raw.Value) })
 	case "inventory":
-		r.held, r.node = raw.Key, raw.Node
-		held := s.Keys[raw.Key]
-		if err := set(&held, raw.Node, raw.Value); err != nil {
-			return err
-		}
-		s.Keys = with(s.Keys, raw.Key, held)
-		return nil
+		return r.beginInventory(raw)
 	case "keys":
 		r.described = nil
 		return expect(raw.Value, nil)
@@ -210,9 +208,9 @@ func (r *reader) readSlots(raw rawRecord) error {
 		if err := UnmarshalStrict(raw.Value, &h); err != nil {
 			return err
 		}
-		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return h.holds(i, r.described) })
+		return within(s.Keys[r.held], r.node, func(*Inventory) error { return h.holds(r.keys, r.described) })
 	case "key":
-		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(i.keyMap(), raw.Key, raw.Value) })
+		return within(s.Keys[r.held], r.node, func(*Inventory) error { return set(&r.keys, raw.Key, raw.Value) })
 	case "gone":
 		return within(s.Keys[r.held], r.node, func(i *Inventory) error { return set(&i.Gone, raw.Key, raw.Value) })
 	case "released":
@@ -306,6 +304,34 @@ func (r *reader) readBackups(raw rawRecord) error {
 		return set(&s.Escrow.Replacements, raw.Key, raw.Value)
 	}
 	return errOtherTopic
+}
+
+// beginInventory reads the record of an inventory, which its keys follow.
+func (r *reader) beginInventory(raw rawRecord) error {
+	r.endInventory()
+
+	if _, exists := r.state.Keys[raw.Key][raw.Node]; exists || raw.Node == "" {
+		return fmt.Errorf("the node %q is empty or comes twice", clip(raw.Node))
+	}
+	var read inventoryRecord
+	if err := UnmarshalStrict(raw.Value, &read); err != nil {
+		return err
+	}
+
+	r.held = raw.Key
+	r.node = raw.Node
+	r.keys = map[string]Held{}
+	r.state.Keys = with(r.state.Keys, r.held, with(r.state.Keys[r.held], r.node, read.Inventory))
+	return nil
+}
+
+// endInventory gives the last inventory the keys that were read for it.
+func (r *reader) endInventory() {
+	slot := r.state.Keys[r.held]
+	if inv, begun := slot[r.node]; begun {
+		inv.list = inv.list.with(nil, slices.Collect(maps.Values(r.keys)), slot)
+		slot[r.node] = inv
+	}
 }
 
 func checkFormat(value []byte) error {

@@ -221,9 +221,8 @@ func (s *State) encodeKeys(w *recordWriter) {
 		for _, node := range sorted(s.Keys[label]) {
 			inventory := s.Keys[label][node]
 			keys, gone, released := inventory.List(), inventory.Gone, inventory.Released
-			inventory.setList(KeyList{})
 			inventory.Gone, inventory.Released = nil, nil
-			w.put(record{Type: "inventory", Key: label, Node: node, Value: inventory})
+			w.put(record{Type: "inventory", Key: label, Node: node, Value: inventoryRecord{Inventory: inventory}})
 			if once {
 				w.putHeld(keys, by)
 			} else {

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"io"
 	"os"
 	"reflect"
@@ -47,18 +46,6 @@ func TestStateRoundTrip(t *testing.T) {
 	s.Accounts["needed"] = Account{Name: "needed", Disabled: true, Needed: true}
 	s.Slots["tls"].Seats["node9"] = Seat{Node: "node9", OldCode: true}
 	wantAllSet(t, "State", reflect.ValueOf(*s))
-
-	b, err := json.Marshal(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var viaJSON State
-	if err := UnmarshalStrict(b, &viaJSON); err != nil {
-		t.Fatal(err)
-	}
-	if !reflect.DeepEqual(s, &viaJSON) {
-		t.Errorf("JSON changes the state:\n%+v\n%+v", s, viaJSON)
-	}
 
 	var buf bytes.Buffer
 	if err := WriteSnapshot(s, &buf); err != nil {
@@ -113,8 +100,11 @@ func wantAllSet(t *testing.T, path string, v reflect.Value) {
 }
 
 func walk(path string, v reflect.Value, set map[string]bool) {
-	if path == "fsm.Inventory.compact" { // another form of Keys
+	if v.Type() == reflect.TypeFor[KeyList]() { // it is walked with its Inventory
 		return
+	}
+	if v.Type() == reflect.TypeFor[Inventory]() {
+		walk("fsm.Inventory.list", reflect.ValueOf(v.Interface().(Inventory).List().Map()), set)
 	}
 	set[path] = set[path] || !v.IsZero()
 	switch v.Kind() {
@@ -247,8 +237,8 @@ func TestStateBefore(t *testing.T) {
 	if err := WriteSnapshot(replayed, &got); err != nil {
 		t.Fatal(err)
 	}
-	if replayed.Index < 600 || len(replayed.Keys["payments"]["node1"].Keys) == 0 {
-		t.Errorf("entry %d, %d keys", replayed.Index, len(replayed.Keys["payments"]["node1"].Keys))
+	if replayed.Index < 600 || replayed.Keys["payments"]["node1"].List().Len() == 0 {
+		t.Errorf("entry %d, %d keys", replayed.Index, replayed.Keys["payments"]["node1"].List().Len())
 	}
 	before := strings.Split(string(want), "\n")
 	for i, line := range strings.Split(got.String(), "\n") {

@@ -62,7 +62,7 @@ func TestStolenStaysOut(t *testing.T) {
 	fresh := other("node6")
 	fresh.Name = "node4"
 	s = play(t, s, step{"node1", daemon1, &AdmitNode{Invite: testInvite(6), Node: fresh}})
-	if len(s.Keys["payments"]["node4"].Keys) > 0 || s.Stolen[same.Key].Open() != 1 {
+	if s.Keys["payments"]["node4"].List().Len() > 0 || s.Stolen[same.Key].Open() != 1 {
 		t.Errorf("the new node4 has %v", s.Keys["payments"]["node4"])
 	}
 	e, _ := s.Edge("node1", "node4")

@@ -208,7 +208,7 @@ func TestCertificatesTravel(t *testing.T) {
 	_, err := try(t, s, step{"node1", daemon1, travelling("a", "key-1", "node3")})
 	wantCode(t, err, Conflict)
 	s = play(t, s, step{"node1", daemon1, held("aa", "ce")})
-	one, three := s.Keys["payments"]["node1"].Keys["key-1"], s.Keys["payments"]["node3"].Keys["key-1"]
+	one, three := s.Keys["payments"]["node1"].List().Get("key-1"), s.Keys["payments"]["node3"].List().Get("key-1")
 	if !three.LacksCerts(one) || one.LacksCerts(three) || one.CertsGone != "" || !one.CertsSince.Equal(at(s)) {
 		t.Fatalf("node1 has %+v, node3 %+v", one, three)
 	}
@@ -225,13 +225,13 @@ func TestCertificatesTravel(t *testing.T) {
 
 	// The certificate is replaced on node1: node3 gets the new one, and node1 does not get the old one back.
 	s = play(t, s, step{"node1", daemon1, held("bb", "ce")})
-	one, three = s.Keys["payments"]["node1"].Keys["key-1"], s.Keys["payments"]["node3"].Keys["key-1"]
+	one, three = s.Keys["payments"]["node1"].List().Get("key-1"), s.Keys["payments"]["node3"].List().Get("key-1")
 	if one.LacksCerts(three) || !three.LacksCerts(one) || one.CertsGone != Certs(strings.Repeat("aa", CertDigest/2)) {
 		t.Errorf("node1 has %+v, node3 %+v", one, three)
 	}
 	_, err = try(t, s, step{"node3", daemon3, travelling("b", "key-1", "node1")})
 	wantCode(t, err, Conflict)
-	if got := play(t, s, step{"node1", daemon1, held("aa", "bb", "ce")}).Keys["payments"]["node1"].Keys["key-1"]; got.CertsGone != "" {
+	if got := play(t, s, step{"node1", daemon1, held("aa", "bb", "ce")}).Keys["payments"]["node1"].List().Get("key-1"); got.CertsGone != "" {
 		t.Errorf("a certificate that is back counts as removed: %+v", got)
 	}
 }

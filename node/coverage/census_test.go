@@ -22,7 +22,7 @@ func TestCensusFollows(t *testing.T) {
 			node := pick(5)
 			fp := pick(6)
 			keys := map[string]fsm.Held{}
-			maps.Copy(keys, held[node].Keys)
+			maps.Insert(keys, held[node].List().All())
 			keys[fp] = fsm.Held{Fingerprint: fp, Label: "usual"}
 			slot.Seats[node] = fsm.Seat{}
 			switch random.IntN(12) {
@@ -33,7 +33,7 @@ func TestCensusFollows(t *testing.T) {
 			case 2, 3, 4:
 				delete(keys, fp)
 			}
-			held[node] = fsm.Inventory{Keys: keys}
+			held[node] = fsm.Inventory{}.WithKeys(keys)
 		}
 
 		fresh := NewCensus()

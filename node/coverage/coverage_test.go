@@ -22,9 +22,9 @@ func TestOneKey(t *testing.T) {
 		"node3": {"both 03 f3"},
 	})
 	s.Trust["node3"] = nil
-	secret := s.Keys["ca"]["node1"].Keys["fa"]
+	secret := s.Keys["ca"]["node1"].List().Get("fa")
 	secret.Class = fsm.SecretKey
-	s.Keys["ca"]["node1"].Keys["fa"] = secret
+	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("fa", secret)
 	want := map[string]string{
 		"f1": "present present missing", "f2": "present missing missing", "f3": "present missing present", "f5": "present differs missing", "f9": "present missing missing",
 		"f6": "missing present missing", "f7": "differs present missing", "fa": "present differs missing", "fb": "differs present missing",
@@ -122,7 +122,7 @@ func TestGapsByPolicy(t *testing.T) {
 // TestAgeOfGaps: since when a node lacks a key, or says nothing of it.
 func TestAgeOfGaps(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1"}})
-	made := s.Keys["ca"]["node1"].Keys["f1"].Since
+	made := s.Keys["ca"]["node1"].List().Get("f1").Since
 	late := made.Add(24 * time.Hour)
 	n := s.Nodes["node2"]
 	n.Joined = late
@@ -206,9 +206,9 @@ func TestFindKey(t *testing.T) {
 // TestCertificatesDiffer: keys beside which not all holders have the same certificates.
 func TestCertificatesDiffer(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1", "b 02 f2"}, "node2": {"ca 01 f1", "b 02 f2"}, "node3": {"ca 01 f1"}})
-	h := s.Keys["ca"]["node3"].Keys["f1"]
+	h := s.Keys["ca"]["node3"].List().Get("f1")
 	h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
-	s.Keys["ca"]["node3"].Keys["f1"] = h
+	s.Keys["ca"]["node3"] = s.Keys["ca"]["node3"].WithKey("f1", h)
 	for _, k := range Of(s, allAnswer, time.Now()) {
 		if k.Differ != (k.Key.Label == "ca") {
 			t.Errorf("%s: %v", k.Key.Label, k.Differ)

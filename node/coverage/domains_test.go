@@ -30,7 +30,7 @@ func TestProtectionWords(t *testing.T) {
 	} {
 		s := &fsm.State{Slots: map[string]fsm.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
 			Keys: map[string]map[string]fsm.Inventory{"vault": {
-				"node1": {Keys: map[string]fsm.Held{"key": c.one}}, "node2": {Keys: map[string]fsm.Held{"key": c.other}}}}}
+				"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": c.one}), "node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": c.other})}}}
 		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || (p != nil && !strings.Contains(p.Words(), c.want)) {
 			t.Errorf("%s: %+v, want %q", name, p, c.want)
 		}

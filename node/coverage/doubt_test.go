@@ -13,7 +13,8 @@ import (
 // withKey is a slot in which node1 and node2 report keys with the same names and fingerprint.
 func withKey(mode string, first, second fsm.Held, serials ...string) *fsm.State {
 	s := clustered(mode, nil, serials...)
-	s.Keys["ca"]["node1"].Keys[first.Fingerprint], s.Keys["ca"]["node2"].Keys[second.Fingerprint] = first, second
+	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey(first.Fingerprint, first)
+	s.Keys["ca"]["node2"] = s.Keys["ca"]["node2"].WithKey(second.Fingerprint, second)
 	return s
 }
 
@@ -73,7 +74,7 @@ func TestMatchByName(t *testing.T) {
 	if k.Nodes["node1"] != Present || k.Nodes["node2"] != Present || Lost(s, "node1").Alone != 0 {
 		t.Errorf("nodes that see the same token: %+v", k)
 	}
-	s.Keys["ca"]["node3"].Keys[named.Fingerprint] = with(named, "k6")
+	s.Keys["ca"]["node3"] = s.Keys["ca"]["node3"].WithKey(named.Fingerprint, with(named, "k6"))
 	if got := fmt.Sprint(Of(s, allAnswer, time.Now())[0].LastCopies()); got != "[[node1 node2] [node3]]" {
 		t.Errorf("last copies on two tokens: %s", got)
 	}
@@ -89,7 +90,7 @@ func TestCoverageInDoubt(t *testing.T) {
 	} {
 		seat := fsm.Seat{State: fsm.Active}
 		inventory := func(traits string) fsm.Inventory {
-			return fsm.Inventory{Reported: time.Now(), Keys: map[string]fsm.Held{"a": {Fingerprint: "a", Class: fsm.PrivateKey, Traits: traits}}}
+			return fsm.Inventory{Reported: time.Now()}.WithKeys(map[string]fsm.Held{"a": {Fingerprint: "a", Class: fsm.PrivateKey, Traits: traits}})
 		}
 		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
 			Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}

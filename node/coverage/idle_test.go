@@ -15,7 +15,7 @@ func TestIdleEnds(t *testing.T) {
 		now time.Time
 	}
 	holds := func(fp, stored string) fsm.Inventory {
-		return fsm.Inventory{Keys: map[string]fsm.Held{fp: {Fingerprint: fp, Stored: stored}}}
+		return fsm.Inventory{}.WithKeys(map[string]fsm.Held{fp: {Fingerprint: fp, Stored: stored}})
 	}
 
 	for name, event := range map[string]func(w *world){

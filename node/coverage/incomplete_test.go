@@ -33,12 +33,12 @@ func TestIncomplete(t *testing.T) {
 			s := heldBy(map[string][]string{"node1": {"new 01 f1"}, "node2": {"old 01 f1"}, "node3": {"old 01 f1"}})
 			slot := s.Slots["ca"]
 			for node, version := range map[string]reconcile.Version{"node1": 7, "node2": 0, "node3": 0} {
-				h := s.Keys["ca"][node].Keys["f1"]
+				h := s.Keys["ca"][node].List().Get("f1")
 				seat := slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
 				s.Nodes[node] = fsm.Node{Name: node, Protocol: fsm.Protocol}
 				seat.Receiver = "statement of " + node
-				s.Keys["ca"][node].Keys["f1"] = h
+				s.Keys["ca"][node] = s.Keys["ca"][node].WithKey("f1", h)
 				slot.Seats[node] = seat
 			}
 

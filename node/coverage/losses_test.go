@@ -9,9 +9,9 @@ import (
 
 func TestLosses(t *testing.T) {
 	keys := func(fingerprints ...string) fsm.Inventory {
-		i := fsm.Inventory{Keys: map[string]fsm.Held{}}
+		i := fsm.Inventory{}
 		for _, fp := range fingerprints {
-			i.Keys[fp] = fsm.Held{Fingerprint: fp}
+			i = i.WithKey(fp, fsm.Held{Fingerprint: fp})
 		}
 		return i
 	}

@@ -39,9 +39,9 @@ func TestWayOfMLDSA(t *testing.T) {
 
 		s := heldBy(keys)
 		for node, typ := range map[string]string{"node1": c.typ, "node2": c.namesake} {
-			for fp, h := range s.Keys["ca"][node].Keys {
+			for fp, h := range s.Keys["ca"][node].List().All() {
 				h.Type = typ
-				s.Keys["ca"][node].Keys[fp] = h
+				s.Keys["ca"][node] = s.Keys["ca"][node].WithKey(fp, h)
 			}
 		}
 

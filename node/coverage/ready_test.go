@@ -23,10 +23,10 @@ func heldBy(nodes map[string][]string) *fsm.State {
 			}
 		}
 		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
-		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
+		inv := fsm.Inventory{Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv.Keys[f[2]] = fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
+			inv = inv.WithKey(f[2], fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
 		}
 		s.Keys["ca"][name] = inv
 	}

@@ -23,9 +23,9 @@ func TestUnableNode(t *testing.T) {
 		{fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
 	} {
 		s := heldBy(map[string][]string{"node1": {"ca 01 f1"}})
-		h := s.Keys["ca"]["node1"].Keys["f1"]
+		h := s.Keys["ca"]["node1"].List().Get("f1")
 		h.Type = pubkey.MLDSA65
-		s.Keys["ca"]["node1"].Keys["f1"] = h
+		s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("f1", h)
 		for name, n := range s.Nodes {
 			n.Protocol = fsm.Protocol
 			s.Nodes[name] = n
@@ -47,9 +47,9 @@ func TestUnableNode(t *testing.T) {
 // TestNoSlot: nobody is told to create a slot for a key that could not be copied into it.
 func TestNoSlot(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"a 01 f1", "b 02 f2", "c 03 f3"}})
-	h := s.Keys["ca"]["node1"].Keys["f2"]
+	h := s.Keys["ca"]["node1"].List().Get("f2")
 	h.Obstacle = ObstacleExtractable
-	s.Keys["ca"]["node1"].Keys["f2"] = h
+	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("f2", h)
 	delete(s.Slots["ca"].Seats, "node2")
 	cached, _, _ := new(Cache).Of(s, allAnswer, time.Now())
 	for _, k := range append(Of(s, allAnswer, time.Now()), cached...) {

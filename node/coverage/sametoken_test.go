@@ -123,11 +123,11 @@ func TestCoverageOfOneToken(t *testing.T) {
 // TestCertificatesOfOneToken: a certificate that one node has seen beside a key is there for the other, too.
 func TestCertificatesOfOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2")
-	h := s.Keys["ca"]["node1"].Keys["f1"]
+	h := s.Keys["ca"]["node1"].List().Get("f1")
 	h.Certificates = 1
 	h.Certs = fsm.NewCerts([]string{strings.Repeat("ab", 32)})
 	h.CertsSince = moment
-	s.Keys["ca"]["node1"].Keys["f1"] = h
+	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("f1", h)
 	list := Ways(s, "ca", fsm.SyncPolicy{Mode: fsm.Automatic}, moment)
 	if len(list) != 1 || list[0].Node != "node3" || !list[0].Certs || fmt.Sprint(list[0].Senders) != "[node1]" {
 		t.Errorf("%+v", list)

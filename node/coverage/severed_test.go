@@ -18,7 +18,7 @@ func TestSevered(t *testing.T) {
 		for _, fp := range prints {
 			keys[fp] = fsm.Held{Fingerprint: fp}
 		}
-		return fsm.Inventory{Keys: keys}
+		return fsm.Inventory{}.WithKeys(keys)
 	}
 
 	seats := func(names ...string) map[string]fsm.Seat {

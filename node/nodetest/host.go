@@ -46,7 +46,7 @@ func HostAt(t testing.TB, protocol int) *acts.Host {
 	s, err := store.Open(t.TempDir(), nil)
 	must(err)
 	s.NoSync()
-	c, err := cluster.Open(cluster.Config{Dir: t.TempDir(), Log: log, CompactKeys: true})
+	c, err := cluster.Open(cluster.Config{Dir: t.TempDir(), Log: log})
 	must(err)
 	_, transport := raft.NewInmemTransport("node1")
 	must(c.Start(cluster.Network{Node: "node1", Transport: transport, Forward: noForwarder{}}, true))

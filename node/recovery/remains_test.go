@@ -12,9 +12,9 @@ import (
 // TestRemains checks which node may be forced to continue alone, and what the preview says.
 func TestRemains(t *testing.T) {
 	held := func(keys ...string) fsm.Inventory {
-		i := fsm.Inventory{Keys: map[string]fsm.Held{}}
+		i := fsm.Inventory{}
 		for _, k := range keys {
-			i.Keys[k] = fsm.Held{Fingerprint: k}
+			i = i.WithKey(k, fsm.Held{Fingerprint: k})
 		}
 		return i
 	}

@@ -71,7 +71,7 @@ func newDetector(b *testing.B, full stock) *detector {
 	address := free(b)
 	n, err := node.Open(b.Context(), node.Config{
 		Name: "node1", Dir: filepath.Join(dir, "data"), Version: "bench", PeerListen: address, PeerAddress: address, WebURL: "https://" + free(b),
-		Modules: []node.ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}}, CompactKeys: true,
+		Modules: []node.ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}},
 	})
 	if err != nil {
 		b.Fatal(err)

@@ -64,7 +64,6 @@ func newClusterWith(b *testing.B, nodes int, tokens string) *benchCluster {
 		}
 		address := free(b)
 		n, err := node.Open(b.Context(), node.Config{
-			CompactKeys: true,
 
 			Name: fmt.Sprintf("node%d", i+1), Dir: filepath.Join(dir, "data"), Version: "bench", PeerListen: address, PeerAddress: address, WebURL: "https://" + free(b),
 			Modules: []node.ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}},

@@ -48,7 +48,7 @@ func withMode(s *fsm.State, mode string) *fsm.State {
 }
 
 func withoutKey(s *fsm.State, node string, key fsm.Held) *fsm.State {
-	return statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Keys = statetest.Without(inv.Keys, key.Fingerprint) })
+	return statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { *inv = inv.WithoutKey(key.Fingerprint) })
 }
 
 func withoutBackups(s *fsm.State) *fsm.State {

@@ -143,7 +143,7 @@ func TestImportingTheFileOfANonExtractableKey(t *testing.T) {
 	secret := withoutKey(healthy(2), "node1", firstKey)
 	secret = changed(secret, func(s *fsm.State) {
 		inv := s.Keys[slot]["node2"]
-		inv.Keys = statetest.Set(inv.Keys, sealed.Fingerprint, sealed)
+		inv = inv.WithKey(sealed.Fingerprint, sealed)
 		s.Keys = statetest.Set(s.Keys, slot, statetest.Set(s.Keys[slot], "node2", inv))
 	})
 	known := withSlot(secret, func(slot *fsm.Slot) {

@@ -17,9 +17,11 @@ func TestList(t *testing.T) {
 	held := func(label, obstacle string) fsm.Held { return fsm.Held{Label: label, Obstacle: obstacle} }
 	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{
 		"ca": {
-			"node1": {Keys: map[string]fsm.Held{print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}},
+			"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+				print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}),
 		},
-		"vault": {"node1": {Keys: map[string]fsm.Held{print("4"): held("closed", "")}}, "node2": {Keys: map[string]fsm.Held{print("5"): held("elsewhere", "")}}},
+		"vault": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{print("4"): held("closed", "")}),
+			"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{print("5"): held("elsewhere", "")})},
 	}}
 	m := backup.Manifest{
 		ID:      strings.Repeat("ab", 16),

@@ -48,7 +48,7 @@ func TestPlaceholderIsNoObstacleToARestore(t *testing.T) {
 	listing := func(der []byte) hsm.Objects { return hsm.Objects{Certificates: []hsm.Certificate{{DER: der}}} }
 	onNode2 := func(isPlaceholder bool) map[string]fsm.Inventory {
 		held := fsm.Held{Certs: fsm.NewCerts([]string{entries.Digest(another)}), Summaries: fsm.ListOf(fsm.CertificateSummary{Placeholder: isPlaceholder})}
-		return map[string]fsm.Inventory{"node2": {Keys: map[string]fsm.Held{k.Fingerprint(): held}}}
+		return map[string]fsm.Inventory{"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{k.Fingerprint(): held})}
 	}
 
 	for name, c := range map[string]struct {

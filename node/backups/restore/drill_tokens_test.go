@@ -41,7 +41,7 @@ func TestWhichTokenADrillUses(t *testing.T) {
 		{"the token has the key already", func(m *machine) {
 			needsApproval(m)
 			key := recordedKey("automatic")
-			m.state.Keys[autoSlot] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{key.Fingerprint: key}}}
+			m.state.Keys[autoSlot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{key.Fingerprint: key})}
 		}, true},
 		{"the backup is of another cluster", func(m *machine) { m.state.Cluster.ID = "another" }, false},
 		{"the slot is closed", func(m *machine) { delete(m.tokens, autoSlot) }, false},

@@ -16,9 +16,9 @@ func namedKeys(t *testing.T) (hsm.Objects, *fsm.State) {
 	o.Certificates, o.Keys[3].ID = nil, nil
 	o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: 9}, Class: hsm.SecretKey, Type: "AES", Bits: 256, Label: "seal", ID: []byte("seal")})
 	s := agreed(o)
-	ca := s.Keys["s"]["node1"].Keys[keyforms.Fingerprint(o.Keys[2])]
+	ca := s.Keys["s"]["node1"].List().Get(keyforms.Fingerprint(o.Keys[2]))
 	ca.Use = fsm.UseCA
-	s.Keys["s"]["node1"].Keys[ca.Fingerprint] = ca
+	s.Keys["s"]["node1"] = s.Keys["s"]["node1"].WithKey(ca.Fingerprint, ca)
 	s.SigningClients = map[string]fsm.SigningClient{
 		"other":     {Name: "other", Slot: "s", Keys: []string{"key-1", "next"}},
 		"elsewhere": {Name: "elsewhere", Slot: "t", Keys: []string{"key-0"}},

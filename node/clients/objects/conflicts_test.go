@@ -45,10 +45,7 @@ func TestShadowedKeysOfAnyClass(t *testing.T) {
 			h := known[fp]
 			h.Fingerprint = fp
 			h.Since = time.Unix(int64(i), 0)
-			if held[node].Keys == nil {
-				held[node] = fsm.Inventory{Keys: map[string]fsm.Held{}}
-			}
-			held[node].Keys[fp] = h
+			held[node] = held[node].WithKey(fp, h)
 		}
 
 		s := agreed(hsm.Objects{})

@@ -69,7 +69,7 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 	for node, inv := range c.inventories() {
 		held[node] = fsm.Inventory{Reported: inv.Reported}
 	}
-	held[c.node] = fsm.Inventory{Reported: held[c.node].Reported, Keys: map[string]fsm.Held{key.Fingerprint: key}}
+	held[c.node] = fsm.Inventory{Reported: held[c.node].Reported}.WithKeys(map[string]fsm.Held{key.Fingerprint: key})
 	trial.Keys = map[string]map[string]fsm.Inventory{c.client.Slot: held}
 
 	now := []string{c.node}  // the nodes that would get the key at once

@@ -41,7 +41,7 @@ func TestNodeJudgesOrder(t *testing.T) {
 		"a key that node2 has judged":          {fsm.SigningClient{}, here, planted, false},
 	} {
 		s := agreed(c.here)
-		s.Keys["s"]["node2"] = fsm.Inventory{Keys: keyforms.Held(c.there)}
+		s.Keys["s"]["node2"] = fsm.Inventory{}.WithKeys(keyforms.Held(c.there))
 		s.SigningClients = map[string]fsm.SigningClient{c.client.Name: c.client}
 		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
 		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {

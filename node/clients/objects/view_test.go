@@ -55,7 +55,7 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 
 // agreed returns a state in which two nodes have reported the same listing.
 func agreed(o hsm.Objects) *fsm.State {
-	inv := fsm.Inventory{Keys: keyforms.Held(o), Reported: time.Now()}
+	inv := fsm.Inventory{Reported: time.Now()}.WithKeys(keyforms.Held(o))
 	seat := fsm.Seat{State: fsm.Active, Receiver: "statement"}
 	return &fsm.State{
 		Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
@@ -71,14 +71,13 @@ func TestComplete(t *testing.T) {
 	one := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
 	report := func(s *fsm.State, node string, change func(*fsm.Inventory)) {
 		inv := s.Keys["s"][node]
-		inv.Keys = maps.Clone(inv.Keys)
 		change(&inv)
 		s.Keys["s"][node] = inv
 	}
 
 	lacks := func(s *fsm.State, o *hsm.Objects) {
 		*o = one
-		report(s, "node1", func(inv *fsm.Inventory) { delete(inv.Keys, first) })
+		report(s, "node1", func(inv *fsm.Inventory) { *inv = inv.WithoutKey(first) })
 	}
 
 	for name, c := range map[string]struct {
@@ -100,7 +99,7 @@ func TestComplete(t *testing.T) {
 		}, nil, false},
 		"it lacks a certificate": {func(s *fsm.State, o *hsm.Objects) {
 			o.Certificates = one.Certificates
-			report(s, "node1", func(inv *fsm.Inventory) { inv.Keys = keyforms.Held(*o) })
+			report(s, "node1", func(inv *fsm.Inventory) { *inv = inv.WithKeys(keyforms.Held(*o)) })
 		}, nil, false},
 		"it lacks a certificate without a key": {func(s *fsm.State, _ *hsm.Objects) {
 			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
@@ -165,7 +164,7 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 	both := token(t, 2)
 	s := agreed(both)
 	here := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	s.Keys["s"]["node1"] = fsm.Inventory{Keys: keyforms.Held(here)}
+	s.Keys["s"]["node1"] = fsm.Inventory{}.WithKeys(keyforms.Held(here))
 	ref := fsm.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}
@@ -210,10 +209,10 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 		client := program
 		s.Keys["s"]["node2"] = agreed(c.there).Keys["s"]["node2"]
 		client.Keys = c.keys
-		for _, inv := range s.Keys["s"] {
-			if h, has := inv.Keys[keyforms.Fingerprint(newer.Keys[0])]; has {
+		for node, inv := range s.Keys["s"] {
+			if h, has := inv.List().Lookup(keyforms.Fingerprint(newer.Keys[0])); has {
 				h.Since = time.Now()
-				inv.Keys[h.Fingerprint] = h
+				s.Keys["s"][node] = inv.WithKey(h.Fingerprint, h)
 			}
 		}
 		if v := node1.newClientView(s, client, newObjectIndex(c.here)); len(v.list()) != c.objects || v.isComplete() != c.complete {
@@ -232,7 +231,8 @@ func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
 	newer.Since = time.Now()
 	for _, obstacle := range []string{"", "not extractable"} {
 		newer.Obstacle = obstacle
-		s.Keys["s"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"a": newer, "b": older}}, "node2": {Keys: map[string]fsm.Held{"b": older}}}
+		s.Keys["s"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"a": newer, "b": older}),
+			"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"b": older})}
 		if hidden := node1.newClientView(s, client, nil).shadowedKeys(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
 			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)
 		}

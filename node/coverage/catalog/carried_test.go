@@ -1,7 +1,6 @@
 package catalog_test
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +59,7 @@ func TestCarriedBackupReplacesNoStoredOne(t *testing.T) {
 	}
 
 	s := statetest.OnNodesOnly(stored)
-	fingerprints := slices.Collect(maps.Keys(s.Keys[slot]["node1"].Keys))
+	fingerprints := slices.Collect(s.Keys[slot]["node1"].List().Fingerprints())
 	if c := catalog.Of(s); c.OnWordOf() != "anna" || len(c.Needed()) != 1 || c.Needed()[0].Keys != 2 {
 		t.Errorf("the plan must have the carried backup alone: %+v", c.Needed())
 	}

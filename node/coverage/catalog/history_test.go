@@ -83,7 +83,7 @@ func (h *history) step() {
 	slot := pick(h.rand, slotNames)
 	p := pick(h.rand, n.places)
 	fp := ""
-	if fps := slices.Sorted(maps.Keys(h.s.Keys[slot][n.name].Keys)); len(fps) > 0 {
+	if fps := slices.Sorted(h.s.Keys[slot][n.name].List().Fingerprints()); len(fps) > 0 {
 		fp = pick(h.rand, fps)
 	}
 

@@ -50,12 +50,12 @@ func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 		{ender: fsm.EndedByFailure, kept: true},
 	} {
 		w := withRoot()
-		d := fsm.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"], Time: w.now.Add(-c.age), EndedBy: c.ender}
+		d := fsm.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca"), Time: w.now.Add(-c.age), EndedBy: c.ender}
 		if c.pending {
 			d.Nodes = map[string]fsm.Destroyed{"node1": {}}
 		}
 		w.s.Destroyed[d.Name()] = d
-		delete(w.s.Keys["root"]["node1"].Keys, "ca")
+		w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
 		w.rotate()
 		stored := w.restores(true, func(_ string, c content) bool { return c.keys[slotKey{"root", "ca"}] != "" })
 		if k, readable := SourceOf(w.s, "root", "ca", "node1"); stored != c.kept || readable != c.kept || k.Restorable() != c.kept {
@@ -73,10 +73,10 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 		return fsm.Held{Class: fsm.SecretKey, Label: label, ID: id}
 	}
 
-	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": {Keys: map[string]fsm.Held{
-		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")}}}}}
+	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")})}}}
 	lost := fsm.LostSlot{Label: "s", Keys: map[string]fsm.LostKey{}}
-	for fp, h := range s.Keys["s"]["node1"].Keys {
+	for fp, h := range s.Keys["s"]["node1"].List().All() {
 		lost.Keys[fp] = fsm.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
 	}
 
@@ -94,20 +94,20 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 
 func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	w := withRoot()
-	w.s.Vanished = map[string]fsm.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].Keys["ca"]}}
-	delete(w.s.Keys["root"]["node1"].Keys, "ca")
+	w.s.Vanished = map[string]fsm.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca")}}
+	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
 	w.rotate()
 	c := Of(w.s)
 	if files := c.Needed(); !c.Survives() || len(files) != 2 || files[1].Keys != 1 {
 		t.Fatalf("the plan: %+v", files)
 	}
 
-	w.s.Keys["root"]["node2"].Keys["new"] = fsm.Held{Fingerprint: "new", Label: "ca"}
+	w.s.Keys["root"]["node2"] = w.s.Keys["root"]["node2"].WithKey("new", fsm.Held{Fingerprint: "new", Label: "ca"})
 	if !slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken && k.Wanting() }) {
 		t.Error("it counts as restorable although another key has its label")
 	}
 
-	delete(w.s.Keys["root"]["node2"].Keys, "new")
+	w.s.Keys["root"]["node2"] = w.s.Keys["root"]["node2"].WithoutKey("new")
 	if _, readable := SourceOf(w.s, "root", "ca", "node2"); readable {
 		t.Error("node2 has no such destination")
 	}
@@ -218,7 +218,7 @@ func TestGone(t *testing.T) {
 	if Gone(w.s, "node1", m, had) != nil {
 		t.Error("a new key counts as a loss")
 	}
-	delete(w.s.Keys["root"]["node1"].Keys, "ca")
+	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
 	if !slices.Equal(Gone(w.s, "node1", m, had), []string{"root"}) {
 		t.Error("a new key hides a loss")
 	}

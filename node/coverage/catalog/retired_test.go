@@ -11,9 +11,9 @@ func TestLastBackupOfASealedKeyIsNamedAfterANewCode(t *testing.T) {
 	w.put("root", "node1", "other", "")
 	w.settle()
 
-	sealed := w.s.Keys["root"]["node1"].Keys["ca"]
+	sealed := w.s.Keys["root"]["node1"].List().Get("ca")
 	sealed.Obstacle = "not-extractable"
-	w.s.Keys["root"]["node1"].Keys["ca"] = sealed
+	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithKey("ca", sealed)
 	old := w.s.Backup.Code.Digest()
 	w.s.Backup.Earlier = []fsm.EarlierKey{{Opens: Opens(w.s), Code: old}}
 	w.tick()

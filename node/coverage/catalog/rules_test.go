@@ -101,7 +101,7 @@ func TestCauses(t *testing.T) {
 			w.store(w.nodes["node1"], w.nodes["node1"].places[1], false)
 		}, Missing, NoCode},
 		"sealed": {func(w *world) {
-			delete(w.s.Keys["root"]["node1"].Keys, "ca")
+			w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
 			w.put("root", "node1", "ca", "not-extractable")
 			w.react()
 		}, Missing, Stays},
@@ -112,9 +112,9 @@ func TestCauses(t *testing.T) {
 			})
 		}, Missing, NoTrial},
 		"its kind has failed the self-test": {func(w *world) {
-			h := w.s.Keys["root"]["node1"].Keys["ca"]
+			h := w.s.Keys["root"]["node1"].List().Get("ca")
 			h.Type = "EC P-384"
-			w.s.Keys["root"]["node1"].Keys["ca"] = h
+			w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithKey("ca", h)
 			w.seat("root", "node1", func(s *fsm.Seat) { s.NotBackedUp = "EC" })
 		}, Missing, Refused},
 		"another kind has failed": {func(w *world) {
@@ -302,7 +302,7 @@ func TestSize(t *testing.T) {
 	for i := range 5000 {
 		fp := fmt.Sprintf("%064x", i)
 		for node := range w.nodes {
-			w.s.Keys["root"][node].Keys[fp] = fsm.Held{
+			w.s.Keys["root"][node] = w.s.Keys["root"][node].WithKey(fp, fsm.Held{
 				Fingerprint: fp,
 				Class:       fsm.PrivateKey,
 				Type:        "EC P-256",
@@ -310,7 +310,7 @@ func TestSize(t *testing.T) {
 				Label:       fp[54:],
 				Stored:      fp[32:],
 				Since:       w.now,
-			}
+			})
 		}
 	}
 
@@ -331,7 +331,7 @@ func TestSize(t *testing.T) {
 					fps = append(fps, fmt.Sprintf("%064x", i*50+k))
 				}
 				r := Record{Target: p.name, File: fmt.Sprintf("keyferry-pki-%s-20261218T%06dZ.tar", n.name, i), ID: fps[0][32:], Opens: Opens(w.s), Local: p.local,
-					Keys: map[string]Keys{"root": KeysOf(fps, w.s.Keys["root"][n.name].Keys)}}
+					Keys: map[string]Keys{"root": KeysOf(fps, w.s.Keys["root"][n.name].List().Map())}}
 				n.catalog = append(n.catalog, r)
 				p.files[r.File] = content{}
 			}

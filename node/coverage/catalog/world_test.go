@@ -69,7 +69,7 @@ func newWorld() *world {
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
 		for _, slot := range slotNames {
 			w.s.Slots[slot].Seats[name] = fsm.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}
-			w.s.Keys[slot][name] = fsm.Inventory{Keys: map[string]fsm.Held{}}
+			w.s.Keys[slot][name] = fsm.Inventory{}
 		}
 	}
 
@@ -105,14 +105,14 @@ func (w *world) seat(slot, node string, change func(*fsm.Seat)) {
 // put creates a key on a node, or gives it another certificate.
 func (w *world) put(slot, node, fp, obstacle string) {
 	w.tick()
-	h, old := w.s.Keys[slot][node].Keys[fp]
+	h, old := w.s.Keys[slot][node].List().Lookup(fp)
 	if old {
 		h.StoredSince = w.now
 	} else {
 		h = fsm.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
 	}
 	h.Stored = fmt.Sprint(w.s.Index)
-	w.s.Keys[slot][node].Keys[fp] = h
+	w.s.Keys[slot][node] = w.s.Keys[slot][node].WithKey(fp, h)
 }
 
 // remove deletes a key everywhere: by a person's order, or because a program has deleted it.
@@ -123,8 +123,8 @@ func (w *world) remove(k slotKey, ordered bool) {
 	}
 	w.s.Destroyed[d.Name()] = d
 	w.guards++
-	for _, inventory := range w.s.Keys[k.slot] {
-		delete(inventory.Keys, k.fp)
+	for node, inventory := range w.s.Keys[k.slot] {
+		w.s.Keys[k.slot][node] = inventory.WithoutKey(k.fp)
 	}
 }
 
@@ -140,7 +140,7 @@ func (w *world) latest() map[slotKey]fsm.Held {
 	keys := map[slotKey]fsm.Held{}
 	for slot, nodes := range w.s.Keys {
 		for _, inventory := range nodes {
-			for fp, h := range inventory.Keys {
+			for fp, h := range inventory.List().All() {
 				if old, seen := keys[slotKey{slot, fp}]; !seen || h.StoredSince.After(old.StoredSince) {
 					keys[slotKey{slot, fp}] = h
 				}
@@ -155,7 +155,7 @@ func (w *world) synchronize() {
 	for k, h := range w.latest() {
 		for node := range w.nodes {
 			if h.Obstacle == "" && w.open(k.slot, node) {
-				w.s.Keys[k.slot][node].Keys[k.fp] = h
+				w.s.Keys[k.slot][node] = w.s.Keys[k.slot][node].WithKey(k.fp, h)
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 
 	written := map[string][]string{}
 	for _, slot := range slotNames {
-		for fp, h := range w.s.Keys[slot][n.name].Keys {
+		for fp, h := range w.s.Keys[slot][n.name].List().All() {
 			if w.open(slot, n.name) && h.Obstacle == "" {
 				written[slot] = append(written[slot], fp)
 				c.keys[slotKey{slot, fp}] = h.Stored

@@ -17,7 +17,7 @@ func TestDifferences(t *testing.T) {
 	s := &fsm.State{Backup: fsm.Backup{After: after}, Cluster: fsm.Info{Generation: "new"},
 		Nodes:        map[string]fsm.Node{"a": node(fsm.ByTPM), "x": node(fsm.ByFile), "y": node(fsm.ByFile)},
 		Slots:        map[string]fsm.Slot{"ca": {Label: "ca", Seats: seats, Domain: fsm.Domain{ID: "d"}}},
-		Keys:         map[string]map[string]fsm.Inventory{"ca": {"a": {Reported: now, Keys: map[string]fsm.Held{"root": {}}}}},
+		Keys:         map[string]map[string]fsm.Inventory{"ca": {"a": fsm.Inventory{Reported: now}.WithKeys(map[string]fsm.Held{"root": {}})}},
 		Destinations: map[string]fsm.Destination{"s3": {Secret: "old"}}, Recipients: map[string]fsm.Recipient{"chat": {Secret: "old"}}}
 	if l := Of(s, nil); len(l.Items) != 8 || len(l.Held) != 1 {
 		t.Errorf("it lists what does not apply: %+v", l)

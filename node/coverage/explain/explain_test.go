@@ -38,9 +38,8 @@ func addSlot(s *fsm.State, label, key string, nodes ...string) {
 	s.Keys[label] = map[string]fsm.Inventory{}
 	for _, node := range nodes {
 		s.Slots[label].Seats[node] = fsm.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
-		s.Keys[label][node] = fsm.Inventory{
-			Keys: map[string]fsm.Held{key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}},
-		}
+		s.Keys[label][node] = fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+			key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}})
 	}
 }
 
@@ -55,9 +54,10 @@ func edit[V any](m map[string]V, name string, change func(*V)) {
 }
 
 func editKey(s *fsm.State, change func(*fsm.Held)) {
-	for _, inv := range s.Keys["ca"] {
-		if _, has := inv.Keys[root]; has {
-			edit(inv.Keys, root, change)
+	for node, inv := range s.Keys["ca"] {
+		if h, has := inv.List().Lookup(root); has {
+			change(&h)
+			s.Keys["ca"][node] = inv.WithKey(root, h)
 		}
 	}
 }
@@ -200,7 +200,7 @@ func TestKey(t *testing.T) {
 			name: "sealed",
 			change: func(s *fsm.State) {
 				editKey(s, func(h *fsm.Held) { h.Extractable = false })
-				delete(s.Keys["ca"]["node3"].Keys, root)
+				s.Keys["ca"]["node3"] = s.Keys["ca"]["node3"].WithoutKey(root)
 				s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 			},
 			want: []string{

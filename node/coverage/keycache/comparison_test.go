@@ -18,7 +18,7 @@ func TestComparison(t *testing.T) {
 
 	var c Comparison
 	var pinned []string
-	inv := fsm.Inventory{Keys: maps.Clone(token)}
+	inv := fsm.Inventory{}.WithKeys(token)
 	scan := func(when string, want ...string) {
 		t.Helper()
 		found, listed := c.Open(token, inv, pinned)
@@ -46,14 +46,13 @@ func TestComparison(t *testing.T) {
 	c.Touch("1", "2", "new")
 	scan("after changes on the token", "1", "2", "new")
 	scan("if the report was lost", "1", "2", "new")
-	inv.Keys = maps.Clone(token)
+	inv = inv.WithoutKey("1").WithKey("2", token["2"]).WithKey("new", token["new"])
 	scan("after the report", "2", "new")
 	scan("once they agree")
 
-	inv.Keys = maps.Clone(token)
-	delete(inv.Keys, "3")
+	inv = inv.WithoutKey("3")
 	scan("after a change of the list", "3")
-	inv.Keys = maps.Clone(token)
+	inv = inv.WithKey("3", token["3"])
 	inv.Kept = map[string]bool{"4": true}
 	pinned = []string{"5"}
 	scan("with a kept and a pinned key", "3", "4", "5")

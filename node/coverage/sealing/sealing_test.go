@@ -45,11 +45,13 @@ func onNode2(edit func(*fsm.Held)) change {
 	return func(s *fsm.State) {
 		h := key
 		edit(&h)
-		s.Keys[slot]["node2"].Keys[key.Fingerprint] = h
+		s.Keys[slot]["node2"] = s.Keys[slot]["node2"].WithKey(key.Fingerprint, h)
 	}
 }
 
-func missingOnNode2(s *fsm.State) { delete(s.Keys[slot]["node2"].Keys, key.Fingerprint) }
+func missingOnNode2(s *fsm.State) {
+	s.Keys[slot]["node2"] = s.Keys[slot]["node2"].WithoutKey(key.Fingerprint)
+}
 
 // onlyLocal turns each destination into one on its node's own disk.
 func onlyLocal(s *fsm.State) {
@@ -146,7 +148,7 @@ func TestTokenThatCannotSeal(t *testing.T) {
 	sealedOnNode1 := func(s *fsm.State) {
 		h := key
 		h.Extractable = false
-		s.Keys[slot]["node1"].Keys[key.Fingerprint] = h
+		s.Keys[slot]["node1"] = s.Keys[slot]["node1"].WithKey(key.Fingerprint, h)
 	}
 
 	const (

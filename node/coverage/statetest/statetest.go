@@ -71,7 +71,7 @@ func New(nodes, slots, keys int, since time.Time) *fsm.State {
 		for _, name := range names {
 			slot.Seats[name] = fsm.Seat{Node: name, Module: "softhsm", Serial: name, Mode: fsm.Generated,
 				State: fsm.Active, Since: since, Receiver: "statement"}
-			s.Keys[slot.Label][name] = fsm.Inventory{Keys: With(held, nil), Reported: since}
+			s.Keys[slot.Label][name] = fsm.Inventory{Reported: since}.WithKeys(With(held, nil))
 		}
 
 		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
@@ -122,7 +122,7 @@ func WithInventory(s *fsm.State, slot, node string, change func(*fsm.Inventory))
 // WithKey returns the state after a node has reported a new or changed key.
 func WithKey(s *fsm.State, slot, node string, h fsm.Held) *fsm.State {
 	return WithInventory(s, slot, node, func(inv *fsm.Inventory) {
-		*inv = fsm.WithKeys(*inv, fsm.KeyListOf(Set(inv.List().Map(), h.Fingerprint, h)))
+		*inv = inv.WithKey(h.Fingerprint, h)
 	})
 }
 

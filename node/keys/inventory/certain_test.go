@@ -40,7 +40,7 @@ func TestLingers(t *testing.T) {
 		d := fsm.Destruction{Slot: "ca", Time: ordered, Key: fsm.Held{Fingerprint: c.fp, Class: fsm.PrivateKey, Type: "EC P-256"}}
 		s := &fsm.State{Destroyed: map[string]fsm.Destruction{d.Name(): d}, Keys: map[string]map[string]fsm.Inventory{}}
 		if !c.since.IsZero() {
-			s.Keys["ca"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}}}}
+			s.Keys["ca"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}})}
 		}
 		if got := Lingers(s, "ca", "node1", c.fp, c.objects); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.says)

@@ -10,7 +10,8 @@ import (
 // withKeyID gives the CA a certificate with a key identifier. That of its lists is 1.
 func withKeyID(s *fsm.State, id byte) {
 	summary := fsm.CertificateSummary{CAName: s.CRLs["key"].Issuer, KeyID: certs.ShortDigest([]byte{id})}
-	s.Keys = map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key", Summaries: fsm.ListOf(summary)}}}}}
+	s.Keys = map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+		"key": {Fingerprint: "key", Summaries: fsm.ListOf(summary)}})}}
 }
 
 func TestCRLIsDueWhenTheKeyIDChanges(t *testing.T) {

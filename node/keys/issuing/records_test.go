@@ -258,7 +258,7 @@ func TestVanishedCertificateComesFromItsIssuer(t *testing.T) {
 	s := &fsm.State{
 		Certificates: i.h.State().Certificates,
 		Uncertified:  map[string]fsm.Vanished{web + " CA": {Slot: "CA", Key: held}},
-		Keys:         map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{web: {Fingerprint: web}}}}},
+		Keys:         map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{web: {Fingerprint: web}})}},
 	}
 
 	earlier := i.withIssuersCopy(nil, s, "CA", web)

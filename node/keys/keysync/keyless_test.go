@@ -33,7 +33,7 @@ func TestKeylessPlaces(t *testing.T) {
 	})
 
 	key := func(h fsm.Held) func(*fsm.State) {
-		return change("node2", func(i *fsm.Inventory) { i.Keys = map[string]fsm.Held{"k": h} })
+		return change("node2", func(i *fsm.Inventory) { *i = i.WithKeys(map[string]fsm.Held{"k": h}) })
 	}
 
 	issued := key(fsm.Held{Certs: fsm.NewCerts([]string{name})})
@@ -89,7 +89,7 @@ func TestCertificateOfKeyOnOtherNodeIsNotKeyless(t *testing.T) {
 		t.Errorf("no node has the key, and %d certificates are listed", n)
 	}
 
-	s.Keys["CA"]["node2"] = fsm.Inventory{Keys: map[string]fsm.Held{"k": {Certs: fsm.NewCerts([]string{name})}}}
+	s.Keys["CA"]["node2"] = fsm.Inventory{}.WithKeys(map[string]fsm.Held{"k": {Certs: fsm.NewCerts([]string{name})}})
 	if n := listed(); n != 0 {
 		t.Errorf("node2 has the key, and %d certificates are listed", n)
 	}

@@ -16,11 +16,11 @@ import (
 func TestSealOneToken(t *testing.T) {
 	for tokens, want := range map[string]int{"node1 node2 node3": 0, "node1 node2": 1, "": 1} {
 		s := onTokens(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), tokens)
-		for _, inv := range s.Keys["ca"] {
-			h := inv.Keys["f1"]
+		for node, inv := range s.Keys["ca"] {
+			h := inv.List().Get("f1")
 			h.Extractable = true
 			h.Traits = "k" + "0"
-			inv.Keys["f1"] = h
+			s.Keys["ca"][node] = inv.WithKey("f1", h)
 		}
 		slot := s.Slots["ca"]
 		slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
@@ -87,10 +87,10 @@ func heldBy(nodes map[string][]string) *fsm.State {
 			}
 		}
 		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
-		inv := fsm.Inventory{Keys: map[string]fsm.Held{}, Reported: now}
+		inv := fsm.Inventory{Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv.Keys[f[2]] = fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)}
+			inv = inv.WithKey(f[2], fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
 		}
 		s.Keys["ca"][name] = inv
 	}

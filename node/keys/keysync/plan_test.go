@@ -25,7 +25,7 @@ func TestChooseReceivers(t *testing.T) {
 
 // TestSameTypes: no package brings a node a key that its HSM cannot take.
 func TestSameTypes(t *testing.T) {
-	pq := fsm.Inventory{Keys: map[string]fsm.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}}}
+	pq := fsm.Inventory{}.WithKeys(map[string]fsm.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}})
 	s := &fsm.State{
 		Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}},
 		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"node2": {Wrapping: fsm.Wrapping{MLDSA: pubkey.MLDSA65}}}}},

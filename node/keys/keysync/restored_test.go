@@ -16,7 +16,7 @@ func TestEarlierPackagesDoNotDelayARestoredKey(t *testing.T) {
 		tries int
 	}{{"before the restore", -time.Minute, 0}, {"after the restore", time.Minute, 1}} {
 		s := heldBy(map[string][]string{"node1": {"root 01 aa"}, "node3": {"root 01 aa"}})
-		sent := s.Keys["ca"]["node1"].Keys["aa"].Since.Add(c.sent)
+		sent := s.Keys["ca"]["node1"].List().Get("aa").Since.Add(c.sent)
 		s.Packages = map[string]fsm.Package{"p": {ID: "p", Slot: "ca", Source: "node1", Auto: true, Receivers: []string{"node2"},
 			Keys: []string{"aa"}, Created: sent, Expires: sent.Add(time.Hour), Receipts: map[string]fsm.Receipt{"node2": {Time: sent, Present: 1}}}}
 		ways := coverage.Ways(s, "ca", fsm.SyncPolicy{Mode: fsm.Automatic}, sent.Add(2*time.Minute))

@@ -16,7 +16,7 @@ func TestSenderWakesAfterReceipt(t *testing.T) {
 	s := &fsm.State{
 		Nodes:    map[string]fsm.Node{"node1": {}, "node2": {}},
 		Slots:    map[string]fsm.Slot{"demo": {Label: "demo", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}, Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
-		Keys:     map[string]map[string]fsm.Inventory{"demo": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}},
+		Keys:     map[string]map[string]fsm.Inventory{"demo": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": {Fingerprint: "key"}})}},
 		Packages: map[string]fsm.Package{"package": p},
 	}
 	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}

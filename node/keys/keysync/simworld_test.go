@@ -121,7 +121,7 @@ func newSimWorld(t *testing.T, dir string, size simSize) *simWorld {
 // startVoters starts Raft on those nodes that have a vote.
 func (w *simWorld) startVoters() {
 	for i := range w.size.voters {
-		c, err := cluster.Open(cluster.Config{Dir: filepath.Join(w.dir, fmt.Sprintf("raft%d", i)), CompactKeys: true})
+		c, err := cluster.Open(cluster.Config{Dir: filepath.Join(w.dir, fmt.Sprintf("raft%d", i))})
 		if err != nil {
 			w.t.Fatal(err)
 		}

@@ -31,7 +31,7 @@ func fullSlot() *fsm.State {
 			fp := fmt.Sprintf("%064x", k)
 			keys[fp] = fsm.Held{Fingerprint: fp, Label: fp[50:], ID: fp[40:], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"}
 		}
-		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Keys: keys}
+		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow}.WithKeys(keys)
 	}
 	s.Slots["CA"] = slot
 	return s
@@ -43,8 +43,7 @@ func withKey(s *fsm.State, node, fp string) *fsm.State {
 	next.Keys = maps.Clone(s.Keys)
 	next.Keys["CA"] = maps.Clone(s.Keys["CA"])
 	inv := next.Keys["CA"][node]
-	inv.Keys = maps.Clone(inv.Keys)
-	inv.Keys[fp] = fsm.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"}
+	inv = inv.WithKey(fp, fsm.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"})
 	next.Keys["CA"][node] = inv
 	return &next
 }

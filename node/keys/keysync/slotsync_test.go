@@ -24,7 +24,7 @@ func syncState(p fsm.SyncPolicy, keys int) *fsm.State {
 	for _, name := range names {
 		s.Nodes[name] = fsm.Node{Name: name, Status: fsm.Connected, Protocol: fsm.Protocol}
 		slot.Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
-		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Keys: map[string]fsm.Held{}, Gone: map[string]fsm.Gone{}, Released: map[string]time.Time{}}
+		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Gone: map[string]fsm.Gone{}, Released: map[string]time.Time{}}
 		for _, other := range names {
 			if other != name {
 				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: syncNow})
@@ -41,8 +41,9 @@ func syncState(p fsm.SyncPolicy, keys int) *fsm.State {
 // holds gives a node the key with a number: each third is an RSA key.
 func holds(s *fsm.State, node string, i int) {
 	fp := fmt.Sprintf("%064x", i)
-	s.Keys["CA"][node].Keys[fp] = fsm.Held{Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
-		Class: fsm.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"}
+	s.Keys["CA"][node] = s.Keys["CA"][node].WithKey(fp, fsm.Held{
+		Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
+		Class: fsm.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"})
 }
 
 func wayStates(m map[coverage.WayState]int) string {

@@ -68,7 +68,7 @@ func TestWays(t *testing.T) {
 			coverage.WayBlocked, "is left out", ""},
 		{"removed there", auto, func(s *fsm.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
 		{"destroyed by order", auto, func(s *fsm.State) {
-			d := fsm.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].Keys[syncKey(0)], By: "root"}
+			d := fsm.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].List().Get(syncKey(0)), By: "root"}
 			s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
 		}, coverage.WayBlocked, "destroyed everywhere", ""},
 		{"closed at the receiver", auto, func(s *fsm.State) {
@@ -85,35 +85,35 @@ func TestWays(t *testing.T) {
 		{"no edge", auto, func(s *fsm.State) { delete(s.Trust, "node2") }, coverage.WayBlocked, "does not trust node1", ""},
 		{"an edge the other way only", auto, func(s *fsm.State) { s.Trust["node2"] = s.Trust["node2"][1:] }, coverage.WayBlocked, "does not trust node1", ""},
 		{"it cannot leave the token", auto, func(s *fsm.State) {
-			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
+			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Obstacle = "it is not extractable"
-			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
+			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayBlocked, "not extractable", ""},
 		{"certificates of a key that cannot leave its token", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
-			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
+			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
-			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
+			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayDue, "", "node1"},
 		{"certificates of a kind that no package has", auto, func(s *fsm.State) {
 			holds(s, "node2", 0)
-			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
+			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
-			s.Keys["CA"]["node1"].Keys[syncKey(0)] = h
+			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayBlocked, "strange curve", ""},
 		{"another key of that name", auto, func(s *fsm.State) {
-			h := s.Keys["CA"]["node1"].Keys[syncKey(0)]
+			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Fingerprint = syncKey(99)
-			s.Keys["CA"]["node2"].Keys[syncKey(99)] = h
+			s.Keys["CA"]["node2"] = s.Keys["CA"]["node2"].WithKey(syncKey(99), h)
 		}, coverage.WayBlocked, "never overwritten", "node1"},
 		{"under way", auto, func(s *fsm.State) { sentPackage(s, "1") }, coverage.WayGoing, "", ""},
 		{"expired on the way", auto, func(s *fsm.State) { sentPackage(s, "1", func(p *fsm.Package) { p.Expires = syncNow }) }, coverage.WayDue, "expired", "node1"},
 		{"refused", auto, func(s *fsm.State) { sentPackage(s, "1", turnedDown("the disk is full", time.Minute)) }, coverage.WayDue, "the disk is full", "node1"},
 		{"two have it, the earlier first", auto, func(s *fsm.State) {
 			holds(s, "node3", 0)
-			h := s.Keys["CA"]["node3"].Keys[syncKey(0)]
+			h := s.Keys["CA"]["node3"].List().Get(syncKey(0))
 			h.Since = syncNow.Add(-time.Minute)
-			s.Keys["CA"]["node3"].Keys[syncKey(0)] = h
+			s.Keys["CA"]["node3"] = s.Keys["CA"]["node3"].WithKey(syncKey(0), h)
 		}, coverage.WayDue, "", "node3 node1"},
 		{"what one did not bring, the other tries", auto, func(s *fsm.State) {
 			holds(s, "node3", 0)

@@ -33,7 +33,7 @@ func TestProposeCRL(t *testing.T) {
 		held := fsm.Held{Fingerprint: "key", Summaries: fsm.ListOf(fsm.CertificateSummary{Issuer: c.issuer, CAName: "own"})}
 		s := &fsm.State{
 			Slots:  map[string]fsm.Slot{"CA": {Label: "CA", Seats: map[string]fsm.Seat{"node1": c.seat}, Partition: c.uses}},
-			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": held}}}},
+			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": held})}},
 			Issued: c.issued,
 		}
 

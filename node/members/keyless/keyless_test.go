@@ -25,7 +25,7 @@ func TestCheck(t *testing.T) {
 		{"new", func(*fsm.State) {}, ""},
 		{"two nodes", func(s *fsm.State) { s.Nodes["node2"] = fsm.Node{} }, "other nodes"},
 		{"a key", func(s *fsm.State) {
-			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"fp": {}}}}}
+			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"fp": {}})}}
 		}, `slot "ca" has 1 key`},
 		{"escrow", func(s *fsm.State) { s.Escrow.Keys = map[string]fsm.Escrowed{"fp": {}} }, "escrow"},
 		{"vanished", func(s *fsm.State) { s.Vanished = map[string]fsm.Vanished{"fp": {}} }, "vanished"},

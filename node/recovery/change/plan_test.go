@@ -16,7 +16,7 @@ func TestWhenToDestroy(t *testing.T) {
 	node := statetest.Node(0)
 	now := time.Now()
 	unsaved := func(s *fsm.State, obstacle string) {
-		s.Keys[slot][node].Keys["root"] = fsm.Held{Fingerprint: "root", Obstacle: obstacle}
+		s.Keys[slot][node] = s.Keys[slot][node].WithKey("root", fsm.Held{Fingerprint: "root", Obstacle: obstacle})
 	}
 
 	for want, change := range map[string]func(*fsm.State){
@@ -62,9 +62,9 @@ func TestNamesTheOlderBackupOfASealedKey(t *testing.T) {
 	slot := statetest.Slot(0)
 	node := statetest.Node(0)
 	s := statetest.New(1, 1, 1, time.Now())
-	for fp, h := range s.Keys[slot][node].Keys {
+	for fp, h := range s.Keys[slot][node].List().All() {
 		h.Obstacle = "not-extractable"
-		s.Keys[slot][node].Keys[fp] = h
+		s.Keys[slot][node] = s.Keys[slot][node].WithKey(fp, h)
 	}
 
 	old := s.Backup.Code.Digest()

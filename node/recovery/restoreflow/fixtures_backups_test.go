@@ -127,7 +127,7 @@ func (a archive) write(t *testing.T) []byte {
 	add(backup.Part{Name: "node", Kind: backup.KindNode}, must(json.Marshal(backups.Secrets{Node: m.Node, Slots: a.tokens})))
 	for i, label := range slices.Sorted(maps.Keys(a.state.Keys)) {
 		var keys []syncpkg.Key
-		for _, h := range a.state.Keys[label][m.Node].Keys {
+		for _, h := range a.state.Keys[label][m.Node].List().All() {
 			if h.Extractable {
 				keys = append(keys, packaged(h))
 			}

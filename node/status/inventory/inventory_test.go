@@ -39,8 +39,8 @@ func testKey(i int) fsm.Held { return statetest.Key(slot, i, now) }
 // withCertificates gives each key of a slot a certificate of the CA whose key is the first, and records four signatures for each.
 func withCertificates(s *fsm.State) *fsm.State {
 	ca := testKey(0).Fingerprint
-	for _, inv := range s.Keys[slot] {
-		for fp, h := range inv.Keys {
+	for node, inv := range s.Keys[slot] {
+		for fp, h := range inv.List().All() {
 			c := fsm.CertificateSummary{SHA256: fp, Subject: "CN=" + h.Label, Serial: fp[:16], Issuer: "root", From: now, Until: now.AddDate(1, 0, 0)}
 			if fp == ca {
 				c.CA = true
@@ -48,11 +48,12 @@ func withCertificates(s *fsm.State) *fsm.State {
 				h.Use = fsm.UseCA
 			}
 			h.Summaries = fsm.ListOf(c)
-			inv.Keys[fp] = h
+			inv = inv.WithKey(fp, h)
 		}
+		s.Keys[slot][node] = inv
 	}
 
-	for i := range 4 * len(s.Keys[slot]["node1"].Keys) {
+	for i := range 4 * s.Keys[slot]["node1"].List().Len() {
 		s.Issued = append(s.Issued, fsm.IssuedCertificate{Slot: slot, Key: ca, Issuer: "root", Serial: fmt.Sprintf("%x", i+1),
 			Subject: fmt.Sprint("CN=server-", i), Until: now.Add(time.Duration(2*i-1) * time.Hour)})
 	}

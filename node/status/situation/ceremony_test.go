@@ -155,7 +155,8 @@ func TestClockBeforeTheAuditLog(t *testing.T) {
 func TestClosedRootIsANote(t *testing.T) {
 	root, _ := presets.Named(presets.RootCA)
 	certify := func(s *fsm.State, issuer string) {
-		s.Keys[rootSlot]["node1"].Keys[rootKey()] = fsm.Held{Certs: "1", Summaries: fsm.ListOf(fsm.CertificateSummary{CA: true, CAName: "own", Issuer: issuer})}
+		s.Keys[rootSlot]["node1"] = s.Keys[rootSlot]["node1"].WithKey(rootKey(), fsm.Held{
+			Certs: "1", Summaries: fsm.ListOf(fsm.CertificateSummary{CA: true, CAName: "own", Issuer: issuer})})
 	}
 
 	for name, c := range map[string]struct {

@@ -64,7 +64,7 @@ func TestExpiry(t *testing.T) {
 	} {
 		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: fsm.Protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
 			Keys: map[string]map[string]fsm.Inventory{"ca": {
-				"a": {Keys: map[string]fsm.Held{"ab": c.a}}, "b": {Keys: map[string]fsm.Held{"ab": c.b}}}}}
+				"a": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": c.a}), "b": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": c.b})}}}
 		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
 		v.ownTasks = []issuing.Task{{Slot: "ca", Fingerprint: "ab"}} // outdated: it has a certificate by now
 		v.checkCertificates(cache.of(s))
@@ -99,9 +99,9 @@ func TestHistoryFills(t *testing.T) {
 
 // A restart makes a node forget how many keys it could not list.
 func TestFullSlotThatIsClosed(t *testing.T) {
-	inv := fsm.Inventory{Keys: map[string]fsm.Held{}}
+	inv := fsm.Inventory{}
 	for !inv.Full() {
-		inv.Keys[fmt.Sprint(len(inv.Keys))] = fsm.Held{}
+		inv = inv.WithKey(fmt.Sprint(inv.List().Len()), fsm.Held{})
 	}
 	for state, want := range map[fsm.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
 		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &fsm.State{Nodes: map[string]fsm.Node{"a": {}},

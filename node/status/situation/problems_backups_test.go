@@ -41,7 +41,7 @@ func TestBackupProblems(t *testing.T) {
 			s.Policies = map[string]fsm.Policy{"key.destroy": {}}
 		}, "Incomplete", "The latest changes"},
 		"closed slot": {func(s *fsm.State, _ *fsm.BackupRun) {
-			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}}}}}
+			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}})}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
 		"no officer": {func(s *fsm.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
 	} {
@@ -76,7 +76,7 @@ func TestLostMasterKey(t *testing.T) {
 		list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
 	}
-	v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": {Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}}
+	v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"m": {Fingerprint: "m"}})}
 	if list := v.escrowProblems(); len(list) > 0 {
 		t.Errorf("with the key there: %+v", list)
 	}
@@ -85,7 +85,7 @@ func TestLostMasterKey(t *testing.T) {
 // A copy that has failed is a problem at once, and one that is not verified after a minute.
 func TestCopyProblems(t *testing.T) {
 	now := time.Now()
-	held := fsm.Inventory{Keys: map[string]fsm.Held{"m": {Fingerprint: "m"}}}
+	held := fsm.Inventory{}.WithKeys(map[string]fsm.Held{"m": {Fingerprint: "m"}})
 	for want, c := range map[string]struct {
 		age    time.Duration
 		checks map[string]fsm.EscrowCheck
@@ -123,7 +123,7 @@ func TestPendingBackup(t *testing.T) {
 		s := &fsm.State{Nodes: map[string]fsm.Node{"a": {Protocol: fsm.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
 			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}},
 			Slots:    map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
-			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": {Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}}}}}}
+			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}})}}}
 		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
 		s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
 		v := &Situation{Now: now, Node: "a", State: s, Seen: map[string]acts.Seen{"a": {Answers: true}}}

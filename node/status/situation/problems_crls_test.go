@@ -46,7 +46,7 @@ func TestCRLProblems(t *testing.T) {
 		key := fsm.Held{Fingerprint: "key", Label: "root", Summaries: fsm.ListOf(fsm.CertificateSummary{CAName: "name"})}
 		v := &Situation{Node: "node1", Now: now, State: &fsm.State{
 			CRLs: map[string]fsm.CRL{"key": c.list},
-			Keys: map[string]map[string]fsm.Inventory{"RootCA": {"node1": {Keys: map[string]fsm.Held{"key": key}}}},
+			Keys: map[string]map[string]fsm.Inventory{"RootCA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": key})}},
 			Slots: map[string]fsm.Slot{"RootCA": {Label: "RootCA",
 				Seats:   map[string]fsm.Seat{"node1": {Node: "node1", Mode: fsm.Shared, Generation: 1}},
 				Custody: []fsm.Split{{Generation: 1, Threshold: 2, Shares: []fsm.Share{{Account: "frida"}, {Account: "greta"}}}}}},
@@ -85,7 +85,7 @@ func TestUncoveredRevocations(t *testing.T) {
 		c.list.Current = fsm.SignedCRL{DER: []byte{1}, Issuer: "name"}
 		v := &Situation{Now: now, State: &fsm.State{CRLs: map[string]fsm.CRL{"key": c.list},
 			Issued: []fsm.IssuedCertificate{{Slot: "CA", Key: "key", Issuer: "earlier", Serial: "2", Until: now.Add(-time.Hour)}},
-			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": {Keys: map[string]fsm.Held{"key": {Fingerprint: "key"}}}}}}}
+			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": {Fingerprint: "key"}})}}}}
 		if got := v.uncoveredProblems(); (len(got) == 0) != (c.says == "") || (len(got) > 0 && !strings.Contains(got[0].Remedy, c.says)) {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -19,7 +19,8 @@ func TestVanishedIssuer(t *testing.T) {
 			digests = append(digests, i.Digest)
 		}
 		entry := reconcile.Entry{Objects: []reconcile.Object{{Digest: own, By: by}}, Issuers: issuers, Dropped: dropped}
-		return fsm.Inventory{Keys: map[string]fsm.Held{"key": {Fingerprint: "key", Certs: fsm.NewCerts(digests), CertsSince: now.Add(-ago), Entry: entry.Encode()}}}
+		return fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+			"key": {Fingerprint: "key", Certs: fsm.NewCerts(digests), CertsSince: now.Add(-ago), Entry: entry.Encode()}})
 	}
 
 	roots := []reconcile.Issuer{root}
@@ -27,7 +28,7 @@ func TestVanishedIssuer(t *testing.T) {
 	lost := copyOf("root", time.Hour, nil, roots)
 	ordered := copyOf("root", time.Hour, roots, nil)
 	ordered.Orders = map[string]fsm.CertificateOrder{root.Digest + "00": {}}
-	astray := fsm.Inventory{Keys: map[string]fsm.Held{"key": {Fingerprint: "key", Astray: fsm.NewCerts([]string{own})}}}
+	astray := fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": {Fingerprint: "key", Astray: fsm.NewCerts([]string{own})}})
 	for name, c := range map[string]struct {
 		one, other fsm.Inventory
 		alerts     int

@@ -13,7 +13,7 @@ func orderedAgo(age time.Duration, mode string) situationChange {
 	return func(v *Situation) {
 		key := fsm.Held{Fingerprint: "ab", Label: "signKey", Class: fsm.PrivateKey, Extractable: true}
 		for node := range v.State.Keys["ca"] {
-			v.State.Keys["ca"][node] = fsm.Inventory{Reported: v.Now, Keys: map[string]fsm.Held{"ab": key}}
+			v.State.Keys["ca"][node] = fsm.Inventory{Reported: v.Now}.WithKeys(map[string]fsm.Held{"ab": key})
 			seated(node, mode, fsm.Active, "")(v)
 		}
 

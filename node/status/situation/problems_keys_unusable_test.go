@@ -31,7 +31,7 @@ func lockedKeyOn(holders ...string) *Situation {
 	key := fsm.Held{Fingerprint: "ab", Label: "signKey", Class: fsm.PrivateKey, Obstacle: coverage.ObstacleExtractable, Since: created.Add(time.Second)}
 	for _, name := range holders {
 		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Generated, State: fsm.Active}
-		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": key}}
+		s.Keys["ca"][name] = fsm.Inventory{Reported: now}.WithKeys(map[string]fsm.Held{"ab": key})
 		if name == v.Node {
 			v.Slots = []slots.View{{Label: "ca", Node: name, Mode: fsm.Generated, State: fsm.Active}}
 		}

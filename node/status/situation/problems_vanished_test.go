@@ -43,7 +43,7 @@ func TestVanishedCertificateProblems(t *testing.T) {
 	root := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}
 	now := time.Now()
 	s := &fsm.State{Uncertified: map[string]fsm.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
-		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": {Keys: map[string]fsm.Held{"a": root}}}}}
+		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"a": root})}}}
 	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {
 		t.Errorf("while a program may store the next: %+v", list)
 	}

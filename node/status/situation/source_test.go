@@ -98,10 +98,11 @@ func (h *history) step() string {
 			key.Class = pick(h, fsm.SecretKey, fsm.SecretKey, fsm.PrivateKey) // only key pairs may share it
 			s = model.WithKey(s, label, node, key)
 		},
-		"key lost": func() { inventory(func(i *fsm.Inventory) { i.Keys = model.Without(i.Keys, fp) }) },
+		"key lost": func() { inventory(func(i *fsm.Inventory) { *i = i.WithoutKey(fp) }) },
 		"key deleted": func() {
 			inventory(func(i *fsm.Inventory) {
-				i.Keys, i.Gone = model.Without(i.Keys, fp), model.Set(i.Gone, fp, fsm.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
+				*i = i.WithoutKey(fp)
+				i.Gone = model.Set(i.Gone, fp, fsm.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
 			})
 		},
 		"certificates deleted": func() {
@@ -178,7 +179,7 @@ func (h *history) step() string {
 			s.Destroyed = model.Set(s.Destroyed, d.Name(), d)
 		},
 		"backup": func() {
-			held := s.Keys[label][node].Keys
+			held := s.Keys[label][node].List().Map()
 			s = model.WithBackup(s, label, node, fsm.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
 				Keys: catalog.KeysOf(slices.Collect(maps.Keys(held)), held)})
 		},

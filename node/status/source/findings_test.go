@@ -39,7 +39,7 @@ func twoNodes() *situation.Situation {
 	for _, name := range []string{"node1", "node2"} {
 		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol, Status: fsm.Connected, WebURL: "https://" + name}
 		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
-		s.Keys["ca"][name] = fsm.Inventory{Reported: now, Keys: map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
+		s.Keys["ca"][name] = fsm.Inventory{Reported: now}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}})
 		v.Seen[name] = acts.Seen{Answers: true}
 	}
 	return v
@@ -62,8 +62,10 @@ func seat(state fsm.SeatState) change {
 func offline(v *situation.Situation)    { v.Seen["node2"] = acts.Seen{Error: canary} }
 func noMajority(v *situation.Situation) { v.Status.Quorum = false }
 func closedHere(v *situation.Situation) { v.Slots[0].State = fsm.Down }
-func lacksKey(v *situation.Situation)   { clear(v.State.Keys["ca"]["node2"].Keys) }
-func adminShut(v *situation.Situation)  { v.AdminOpen = false }
+func lacksKey(v *situation.Situation) {
+	v.State.Keys["ca"]["node2"] = v.State.Keys["ca"]["node2"].WithKeys(nil)
+}
+func adminShut(v *situation.Situation) { v.AdminOpen = false }
 func diskFull(v *situation.Situation) {
 	v.Seen["node2"] = acts.Seen{Answers: true, Health: acts.Health{DiskFull: true}}
 }
@@ -99,7 +101,7 @@ func find(t *testing.T, v *situation.Situation, kind string) notify.Problem {
 
 // A recipient of urgent problems learns of a key that no node can use. Only one that may get labels learns its name.
 func TestUnusableKeyIsUrgent(t *testing.T) {
-	onlyOnNode2 := func(v *situation.Situation) { clear(v.State.Keys["ca"]["node1"].Keys) }
+	onlyOnNode2 := func(v *situation.Situation) { v.State.Keys["ca"]["node1"] = v.State.Keys["ca"]["node1"].WithKeys(nil) }
 	f := find(t, after(onlyOnNode2, offline), "keys_unusable")
 	if f.Severity != situation.Bad || f.Wording.Text != "No node can use some keys of slot ca." || !strings.Contains(f.Labeled.Text, canary) {
 		t.Errorf("%+v", f)

@@ -104,12 +104,10 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 	with.Tasks = nil
 
 	for label := range state.Slots {
-		held := map[string]fsm.Inventory{}
-		keys := map[string]fsm.Held{}
+		state.Keys[label] = map[string]fsm.Inventory{}
 		for node := range state.Nodes {
-			held[node] = fsm.Inventory{Keys: keys}
+			state.Keys[label][node] = fsm.Inventory{}
 		}
-		state.Keys[label] = held
 		with.Catalogs[label] = issuing.Catalog{}
 	}
 
@@ -124,8 +122,11 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 			continue
 		}
 
-		listed := state.Keys[k.Slot][v.Node].List().Map() // the plain map that this test has made
-		listed[k.Key.Fingerprint] = fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: fsm.NewCerts([]string{digest})}
+		key := fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: fsm.NewCerts([]string{digest})}
+		for node, inv := range state.Keys[k.Slot] {
+			state.Keys[k.Slot][node] = inv.WithKey(key.Fingerprint, key)
+		}
+
 		ends := v.Now.AddDate(0, 0, []int{900, 9, -1}[i%5%3])
 		if i%5 < 3 {
 			name := fmt.Sprint(text, " ", i+1)
