@@ -129,24 +129,9 @@ func (s *Slots) asJob(ctx context.Context, mod *hsm.Module, stage string) contex
 
 // create is Create without the allowed purposes.
 func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
-	if n.Label == identity.AdminLabel {
-		return acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
-	}
-	if err := checkMode(s.h.State().Slots[n.Label], n); err != nil {
-		return err
-	}
-	if err := s.checkLabelFree(n.Label); err != nil {
-		return err
-	}
-
-	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	mod, err := s.moduleFor(ctx, n)
 	if err != nil {
-		return acts.Refusing(err)
-	}
-	if s.around.CheckModule != nil {
-		if err := s.around.CheckModule(ctx, mod); err != nil {
-			return err
-		}
+		return err
 	}
 
 	if n.OrNew {
@@ -216,6 +201,30 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		return s.undoWithoutDomain(ctx, actor, mod, n.Label, err)
 	}
 	return err
+}
+
+// moduleFor checks the label and mode of a new slot, and returns the module for its token.
+func (s *Slots) moduleFor(ctx context.Context, n NewSlot) (*hsm.Module, error) {
+	if n.Label == identity.AdminLabel {
+		return nil, acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
+	}
+	if err := checkMode(s.h.State().Slots[n.Label], n); err != nil {
+		return nil, err
+	}
+	if err := s.checkLabelFree(n.Label); err != nil {
+		return nil, err
+	}
+
+	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	if err != nil {
+		return nil, acts.Refusing(err)
+	}
+	if s.around.CheckModule != nil {
+		if err := s.around.CheckModule(ctx, mod); err != nil {
+			return nil, err
+		}
+	}
+	return mod, nil
 }
 
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
