@@ -20,7 +20,7 @@ const (
 
 	// StaleHeader is "true" if the node could not reach the leader, and may lack recent changes.
 	StaleHeader = "Keyferry-Stale"
-	// OnceHeader is "true" in a call that must not repeat an earlier one: see fsm.RequestOnce.
+	// OnceHeader is "true" in a call that must not repeat an earlier one: see fsm.Caller.Once.
 	OnceHeader = "Keyferry-Request-Once"
 )
 

@@ -27,7 +27,7 @@ func TestThreeNodes(t *testing.T) {
 			t.Error("the command is not in the state")
 		}
 		e := s.Audit[len(s.Audit)-2]
-		if e.Node != follower.name || e.Actor != anna {
+		if e.Node != follower.name || e.Actor != anna.Actor {
 			t.Errorf("the audit trail says %+v", e)
 		}
 		for _, m := range w.nodes {
@@ -51,7 +51,7 @@ func TestRefusalThroughFollower(t *testing.T) {
 		}
 		_, err = follower.Apply(t.Context(), &fsm.RemoveApp{Name: "NOT A NAME"}, anna)
 		wantCode(t, err, fsm.Invalid)
-		_, err = follower.Apply(t.Context(), putApp("x"), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"})
+		_, err = follower.Apply(t.Context(), putApp("x"), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed())
 		wantCode(t, err, fsm.Denied)
 		w.check()
 	})
@@ -146,7 +146,7 @@ func TestBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		steps := append(founding(), step{"node1", anna, &fsm.RemoveAccount{Name: "nobody"}}, step{"node1", anna, putApp("shop")})
+		steps := append(founding(), step{"node1", anna.Actor, &fsm.RemoveAccount{Name: "nobody"}}, step{"node1", anna.Actor, putApp("shop")})
 		var batch []*raft.Log
 		for i, st := range steps {
 			b, err := fsm.EncodeLogEntry(st.cmd, fsm.Meta{Time: samples.Epoch, Node: st.node, Actor: st.actor})

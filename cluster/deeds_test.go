@@ -41,17 +41,17 @@ func (d deed) command(s *fsm.State) (cmd fsm.Command, by fsm.Actor, at string) {
 	invite := &fsm.AddInvite{Hash: samples.InviteHash(100 + d.n), Seconds: 24 * 3600}
 	switch {
 	case d.noun == "app" && d.undo:
-		return &fsm.RemoveApp{Name: name}, anna, ""
+		return &fsm.RemoveApp{Name: name}, anna.Actor, ""
 	case d.noun == "app":
-		return putApp(name), anna, ""
+		return putApp(name), anna.Actor, ""
 	case d.noun == "account" && d.undo:
-		return &fsm.RemoveAccount{Name: name}, anna, ""
+		return &fsm.RemoveAccount{Name: name}, anna.Actor, ""
 	case d.noun == "account":
-		return &fsm.PutAccount{Name: name, Hash: samples.PasswordHash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}, anna, ""
+		return &fsm.PutAccount{Name: name, Hash: samples.PasswordHash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}, anna.Actor, ""
 	case d.noun == "seat" && d.undo:
-		return &fsm.RemoveSeat{Slot: name, Node: d.home()}, anna, ""
+		return &fsm.RemoveSeat{Slot: name, Node: d.home()}, anna.Actor, ""
 	case d.noun == "seat":
-		return &fsm.PutSeat{Slot: name, Seat: testSeat(name)}, anna, d.home()
+		return &fsm.PutSeat{Slot: name, Seat: testSeat(name)}, anna.Actor, d.home()
 	case d.noun == "key" && d.undo:
 		return &fsm.ReportKeys{Slot: "payments", Remove: []string{name}}, fsm.Actor{Kind: fsm.ByNode, Name: d.home()}, d.home()
 	case d.noun == "key":
@@ -59,9 +59,9 @@ func (d deed) command(s *fsm.State) (cmd fsm.Command, by fsm.Actor, at string) {
 	case d.noun == "package":
 		p := testPackage(name, deed{n: d.n + 1}.home())
 		p.Expires = time.Now().Add(7 * 24 * time.Hour)
-		return &fsm.RecordPackage{Package: p}, anna, d.home()
+		return &fsm.RecordPackage{Package: p}, anna.Actor, d.home()
 	case d.undo: // an approval is given
-		hash, _, err := fsm.ApprovalHash(s, invite, anna, d.home())
+		hash, _, err := fsm.ApprovalHash(s, invite, anna.Actor, d.home())
 		if err != nil {
 			panic(err)
 		}
@@ -71,7 +71,7 @@ func (d deed) command(s *fsm.State) (cmd fsm.Command, by fsm.Actor, at string) {
 	if err != nil {
 		panic(err)
 	}
-	return &fsm.RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna, d.home()
+	return &fsm.RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna.Actor, d.home()
 }
 
 // stage is how far the object of a deed has come in a State.
@@ -107,7 +107,8 @@ func (w *world) ground() {
 		w.apply(deed{n: i}.home(), &fsm.PutSeat{Slot: "payments", Seat: testSeat("payments")}, anna)
 	}
 	w.apply("node1", &fsm.PutAccount{Name: "bert", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
-	w.apply("node1", &fsm.SetPassword{Hash: samples.PasswordHash}, as("bert")) // whoever knows the password of another cannot ask for their approval
+	// Whoever knows the password of another cannot ask for their approval.
+	w.apply("node1", &fsm.SetPassword{Hash: samples.PasswordHash}, as("bert").Unreviewed())
 	w.apply("node1", &fsm.PutAccount{Name: "carl", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
 	w.apply("node1", &fsm.SetPolicy{Act: "invite.add", Needs: 1, Role: fsm.SecurityOfficer}, anna)
 }

@@ -409,7 +409,7 @@ func TestSameLeaderAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		late := leader.Answer(t.Context(), follower.name, Request{Kind: putApp("late").Kind(), Actor: anna, Data: data, Term: term})
+		late := leader.Answer(t.Context(), follower.name, Request{Kind: putApp("late").Kind(), Actor: anna.Actor, Data: data, Term: term})
 		wantCode(t, late.Error, fsm.NoLeader)
 		if _, done := w.check().Apps["late"]; done {
 			t.Error("a request of an earlier term was carried out")

@@ -16,10 +16,10 @@ import (
 
 // Actors of the tests.
 var (
-	anna    = as("anna")
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	anna    = as("anna").Unreviewed()
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 	daemon1 = fsm.Actor{Kind: fsm.ByNode, Name: "node1"}
-	daemon2 = fsm.Actor{Kind: fsm.ByNode, Name: "node2"}
+	daemon2 = fsm.Actor{Kind: fsm.ByNode, Name: "node2"}.Unreviewed()
 )
 
 func as(account string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: account} }
@@ -61,8 +61,8 @@ type step struct {
 // founding creates a cluster of node1, with the account anna.
 func founding() []step {
 	return []step{
-		{"node1", console, &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: samples.Identity("owner").Raw, Node: testNode("node1")}},
-		{"node1", console, &fsm.PutAccount{Name: "anna", Hash: samples.PasswordHash, Roles: everyRole, New: true}},
+		{"node1", console.Actor, &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: samples.Identity("owner").Raw, Node: testNode("node1")}},
+		{"node1", console.Actor, &fsm.PutAccount{Name: "anna", Hash: samples.PasswordHash, Roles: everyRole, New: true}},
 	}
 }
 

@@ -16,7 +16,7 @@ func TestForce(t *testing.T) {
 		w.grow(3)
 		w.apply("node1", &fsm.PutSeat{Slot: "payments", Seat: testSeat("100")}, anna)
 		w.apply("node2", &fsm.PutSeat{Slot: "payments", Seat: testSeat("200")}, anna)
-		w.apply("node1", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here")}}, daemon1)
+		w.apply("node1", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here")}}, daemon1.Unreviewed())
 		w.apply("node2", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here"), testHeld("there")}}, daemon2)
 		m := w.nodes["node1"]
 		force := func(agreed ...string) error {
@@ -24,7 +24,7 @@ func TestForce(t *testing.T) {
 			for _, name := range agreed {
 				c.Agreed = append(c.Agreed, fsm.Vote{Account: name, Since: m.State().Accounts[name].Created})
 			}
-			return m.Force(c, console)
+			return m.Force(c, console.Actor)
 		}
 		wantCode(t, force(), fsm.Conflict)
 		_, err := m.Apply(t.Context(), &fsm.ForceRule{Generation: "g"}, console)

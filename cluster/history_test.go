@@ -116,7 +116,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 					at = fmt.Sprintf("node%d", 1+r.IntN(nodes))
 				}
 				o := porcupine.Operation{ClientId: id, Input: d, Call: int64(time.Since(began))}
-				what := w.node(at).carryOut(t, cmd, by)
+				what := w.node(at).carryOut(t, cmd, by.Unreviewed())
 				o.Output, o.Return = result{what: what}, int64(time.Since(began))
 				if what == unknown {
 					o.Return = int64(time.Hour) // it may be done any time
@@ -201,7 +201,7 @@ func (h *chronicle) check(t *testing.T, s *fsm.State, before uint64) {
 }
 
 // carryOut asks a node for a command, and tells what became of it: less than 0 for what was surely not done.
-func (m *member) carryOut(t *testing.T, cmd fsm.Command, by fsm.Actor) int {
+func (m *member) carryOut(t *testing.T, cmd fsm.Command, by fsm.Caller) int {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
 	_, err := m.Apply(ctx, cmd, by)

@@ -129,7 +129,7 @@ func TestJoinBodyIsBounded(t *testing.T) {
 // A code is good for one node. (The handler belongs to the caller; the rule belongs to the state.)
 func TestJoinWithUsedCode(t *testing.T) {
 	code, hash := fsm.NewJoinCode()
-	s := play(t, new(fsm.State), append(founding(), step{"node1", anna, &fsm.AddInvite{Hash: hash, Seconds: 3600}})...)
+	s := play(t, new(fsm.State), append(founding(), step{"node1", anna.Actor, &fsm.AddInvite{Hash: hash, Seconds: 3600}})...)
 	joins := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		hash, err := fsm.HashCode(r.FormValue("code"))
 		n := testNode(r.FormValue("node"))

@@ -57,7 +57,7 @@ func TestLostLogIsNoForgery(t *testing.T) {
 			t.Fatalf("rejoining: %v; forged: %+v", m.Rejoining(), forged)
 		}
 
-		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: m.name, Actor: console, Request: fsm.NewID()})
+		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: m.name, Actor: console.Actor, Request: fsm.NewID()})
 		if err == nil {
 			err = w.leader().part.Load().raft.Apply(never, proposeTimeout).Error()
 		}
@@ -93,7 +93,7 @@ func TestLostLogLosesNoChange(t *testing.T) {
 			m.VoteFrom(longest)
 		}
 
-		if err := m.Force(&fsm.ForceRule{Generation: fsm.NewID()}, console); !errors.Is(err, errRejoining) {
+		if err := m.Force(&fsm.ForceRule{Generation: fsm.NewID()}, console.Actor); !errors.Is(err, errRejoining) {
 			t.Errorf("forcing it: %v", err)
 		}
 

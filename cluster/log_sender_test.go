@@ -39,7 +39,7 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 			}
 		}
 
-		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: other.name, Actor: console, Request: fsm.NewID()})
+		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: other.name, Actor: console.Actor, Request: fsm.NewID()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 		write(again(t, leader.Cluster, "app/sent"))
 		w.check()
 		f := other.Forged()
-		if len(f) != 2 || f[0].Kind != "app.put" || f[0].Actor != console || f[1].Kind != "app.put" || f[1].Index <= f[0].Index {
+		if len(f) != 2 || f[0].Kind != "app.put" || f[0].Actor != console.Actor || f[1].Kind != "app.put" || f[1].Index <= f[0].Index {
 			t.Errorf("%s was told of %+v; want what it never sent, and what came twice", other.name, f)
 		}
 
@@ -132,7 +132,7 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 // A node that joins says so before it knows what the others understand.
 func TestNewNodeIsNoForger(t *testing.T) {
 	before := play(t, new(fsm.State), append(founding(),
-		step{"node1", anna, &fsm.AddInvite{Hash: samples.InviteHash(44), Seconds: 3600}},
+		step{"node1", anna.Actor, &fsm.AddInvite{Hash: samples.InviteHash(44), Seconds: 3600}},
 		step{"node1", daemon1, &fsm.AdmitNode{Invite: samples.InviteHash(44), Node: testNode("node4")}})...)
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}, node: "node4", own: true}
 	for i, status := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {

@@ -10,7 +10,7 @@ import (
 // A node reports a snapshot as forged if its audit log does not explain a change, and only then.
 func TestUnexplainedSnapshotIsForged(t *testing.T) {
 	old := play(t, new(fsm.State), founding()...)
-	now := *play(t, old, step{"node1", console, newAuditor("vera")})
+	now := *play(t, old, step{"node1", console.Actor, newAuditor("vera")})
 
 	var s sender
 	s.checkSnapshot(old, &now)

@@ -229,7 +229,7 @@ func TestVoteStaysUntilRemovalIsApproved(t *testing.T) {
 		if fsm.WouldRemove(leader.State(), other.name, last, fsm.Meta{Time: time.Now(), Node: leader.name, Actor: as("heidi"), Voter: other.name}) {
 			t.Error("a node is removed although its vote is needed")
 		}
-		w.apply(leader.name, last, as("heidi"))
+		w.apply(leader.name, last, as("heidi").Unreviewed())
 		w.waitLeadsAlone(leader)
 		var acts []string
 		for _, e := range leader.State().Audit {

@@ -24,7 +24,7 @@ func TestUpgrade(t *testing.T) {
 					t.Helper()
 					for _, name := range order {
 						keys++
-						h, self := testHeld(fmt.Sprintf("key-%d", keys)), fsm.Actor{Kind: fsm.ByNode, Name: name}
+						h, self := testHeld(fmt.Sprintf("key-%d", keys)), fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed()
 						seat := testSeat(name)
 						w.apply(name, &fsm.PutSeat{Slot: "payments", Seat: seat}, self)
 						w.apply(name, &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{h}}, self)
@@ -46,7 +46,7 @@ func TestUpgrade(t *testing.T) {
 					w.protocol = protocol
 					w.start(name, false)
 					w.leader()
-					w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name})
+					w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
 				}
 				works()
 				replace(order[0], fsm.Protocol)

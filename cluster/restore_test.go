@@ -19,7 +19,7 @@ func TestRestoredNodeLeads(t *testing.T) {
 	var restored *fsm.State
 	for range 2 { // again after an interruption
 		var err error
-		restored, err = Restore(Config{Dir: filepath.Join(dir, "node9"), noSync: true}, lost, r, console)
+		restored, err = Restore(Config{Dir: filepath.Join(dir, "node9"), noSync: true}, lost, r, console.Actor)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -101,9 +101,9 @@ func (s *station) until(t *testing.T, ok func(*fsm.State) bool) *fsm.State {
 	}
 }
 
-func (s *station) must(t *testing.T, cmd fsm.Command, actor fsm.Actor) uint64 {
+func (s *station) must(t *testing.T, cmd fsm.Command, caller fsm.Caller) uint64 {
 	t.Helper()
-	index, err := s.Apply(t.Context(), cmd, actor)
+	index, err := s.Apply(t.Context(), cmd, caller)
 	if err != nil {
 		t.Fatalf("%s on %s: %v", cmd.Kind(), s.name, err)
 	}
@@ -123,9 +123,9 @@ func TestThreeNodesOverTLS(t *testing.T) {
 		s := newStation(t, f, dir, name, false)
 		_, hash := fsm.NewJoinCode()
 		node1.must(t, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
-		node1.must(t, &fsm.AdmitNode{Invite: hash, Node: s.node}, daemon1)
+		node1.must(t, &fsm.AdmitNode{Invite: hash, Node: s.node}, daemon1.Unreviewed())
 		s.until(t, func(state *fsm.State) bool { _, ok := state.Nodes[name]; return ok })
-		s.must(t, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name})
+		s.must(t, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
 		stations = append(stations, s)
 	}
 	var last uint64

@@ -36,10 +36,10 @@ func stoppedOldCluster(t *testing.T, w *world) {
 	}
 
 	create := &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: samples.Identity("owner").Raw, Node: w.testNode("node1")}
-	commit("node1", console, create)
+	commit("node1", console.Actor, create)
 	for i := 2; i <= 3; i++ {
 		name := fmt.Sprint("node", i)
-		commit("node1", console, &fsm.AddInvite{Hash: samples.InviteHash(i), Seconds: 3600})
+		commit("node1", console.Actor, &fsm.AddInvite{Hash: samples.InviteHash(i), Seconds: 3600})
 		commit("node1", fsm.Actor{Kind: fsm.ByNode, Name: "node1"}, &fsm.AdmitNode{Invite: samples.InviteHash(i), Node: w.testNode(name)})
 		w.start(name, false)
 		commit(name, fsm.Actor{Kind: fsm.ByNode, Name: name}, &fsm.ConnectNode{Status: fsm.Connected})
@@ -55,7 +55,7 @@ func stoppedOldCluster(t *testing.T, w *world) {
 // All nodes of an old cluster are stopped. Two start with this program, and the third either follows later or is removed.
 func TestUpgradeTogether(t *testing.T) {
 	report := func(w *world, name string) {
-		w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name})
+		w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
 	}
 
 	for name, finish := range map[string]func(w *world){

@@ -303,7 +303,7 @@ func (w *world) grow(n int) {
 		if create, ok := st.cmd.(*fsm.CreateCluster); ok {
 			create.Node = w.testNode("node1")
 		}
-		w.apply("node1", st.cmd, st.actor)
+		w.apply("node1", st.cmd, st.actor.Unreviewed())
 	}
 	for i := 2; i <= n; i++ {
 		w.admit(fmt.Sprintf("node%d", i))
@@ -327,7 +327,7 @@ func (w *world) admit(name string) {
 	w.t.Helper()
 	_, hash := fsm.NewJoinCode()
 	w.apply("node1", &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
-	w.apply("node1", &fsm.AdmitNode{Invite: hash, Node: w.testNode(name)}, daemon1)
+	w.apply("node1", &fsm.AdmitNode{Invite: hash, Node: w.testNode(name)}, daemon1.Unreviewed())
 }
 
 // join starts an admitted node, waits until it has caught up and says so.
@@ -335,17 +335,17 @@ func (w *world) join(name string) *member {
 	w.t.Helper()
 	m := w.start(name, false)
 	w.wait(name+" sees itself", func() bool { _, ok := m.State().Nodes[name]; return ok })
-	w.apply(name, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name})
+	w.apply(name, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
 	return m
 }
 
 // apply carries out a command on a node, and wants to see the result there at once.
-func (w *world) apply(node string, cmd fsm.Command, actor fsm.Actor) uint64 {
+func (w *world) apply(node string, cmd fsm.Command, caller fsm.Caller) uint64 {
 	w.t.Helper()
 	m := w.nodes[node]
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
 	defer cancel()
-	index, err := m.Apply(ctx, cmd, actor)
+	index, err := m.Apply(ctx, cmd, caller)
 	if err != nil {
 		w.t.Fatalf("%s on %s: %v", cmd.Kind(), node, err)
 	}

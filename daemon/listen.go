@@ -76,7 +76,7 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 			d.log.Info("WebConf is open", "url", cfg.WebConf.URL)
 			d.notifyReady()
 		case <-hangup:
-			d.Reload(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: "SIGHUP"}) // logs its own result
+			d.Reload(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: "SIGHUP"}.Unreviewed()) // logs its own result
 		case <-d.node.Dissolved():
 			return errDissolved
 		case err := <-failed:

@@ -20,14 +20,14 @@ import (
 )
 
 // Reload implements webconf.Reloader.
-func (d *daemon) Reload(ctx context.Context, actor fsm.Actor) (node.Reloaded, error) {
+func (d *daemon) Reload(ctx context.Context, caller fsm.Caller) (node.Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.systemd.reloading()
 	defer d.notifyReadyLocked()
 
 	r := node.Reloaded{Time: time.Now(), Applied: []string{}, Restart: []string{}}
-	if err := d.reload(ctx, actor, &r); err != nil {
+	if err := d.reload(ctx, caller, &r); err != nil {
 		r = node.Reloaded{Time: r.Time, Restart: d.node.LastReload().Restart, Error: err.Error()}
 		d.node.SetLastReload(r)
 		d.log.Error("the configuration was not reloaded, and nothing has changed", "error", err)
@@ -46,7 +46,7 @@ func (d *daemon) Reload(ctx context.Context, actor fsm.Actor) (node.Reloaded, er
 	return r, nil
 }
 
-func (d *daemon) reload(ctx context.Context, actor fsm.Actor, r *node.Reloaded) error {
+func (d *daemon) reload(ctx context.Context, caller fsm.Caller, r *node.Reloaded) error {
 	file, err := config.Read(d.path)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf(`%w. The daemon's user must be able to read it: "keyferry serve --check" names the remedy`, err)
@@ -77,7 +77,7 @@ func (d *daemon) reload(ctx context.Context, actor fsm.Actor, r *node.Reloaded) 
 		}
 	}
 
-	return d.node.ChangeSettings(ctx, actor, changes.Applied, func() error {
+	return d.node.ChangeSettings(ctx, caller, changes.Applied, func() error {
 		if err := d.metrics.set(next.Metrics); err != nil { // first, because only listening shows whether a port is free
 			return err
 		}

@@ -58,9 +58,9 @@ func (id *Identity) note(err error) {
 
 // EnterAdminCode gives the node the current code of its admin token, after another program has changed it. With an empty code, it tries
 // the stored one again, which a locked token refuses too. The code is tried once, and stored only if the token accepts it.
-func (m *Member) EnterAdminCode(ctx context.Context, actor fsm.Actor, code []byte) error {
+func (m *Member) EnterAdminCode(ctx context.Context, caller fsm.Caller, code []byte) error {
 	defer clear(code)
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "identity.code", Object: "node/" + m.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "identity.code", Object: "node/" + m.Name()}
 	err := m.host.Acts.DoLocally(ctx, act, func() error { return m.Identity.openWith(ctx, code) })
 	m.Slots.Nudge() // they can receive packages now
 	return err

@@ -18,11 +18,11 @@ import (
 // next. Its admin token stays, and so do the codes of its slots: without them the keys in generated slots would be out of
 // everybody's reach.
 func (m *Member) Leave() error {
-	return m.LeaveAs(context.Background(), fsm.Actor{Kind: fsm.ByConsole, Name: "root"})
+	return m.LeaveAs(context.Background(), fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed())
 }
 
-// LeaveAs is Leave for a request. If a key would have no copy and no backup without this node's history, ctx must have the ID of that loss.
-func (m *Member) LeaveAs(ctx context.Context, actor fsm.Actor) error {
+// LeaveAs is Leave for a request. If a key would have no copy and no backup without this node's history, the caller must have the ID of that loss.
+func (m *Member) LeaveAs(ctx context.Context, caller fsm.Caller) error {
 	if m.Removed().IsZero() && m.Apart() != nil {
 		return acts.Refuse("node %s still has a majority, in one of two clusters. To give that one up, stop the daemon of each of its nodes, "+
 			`and run "keyferry repair --two-clusters" there`, m.Name())
@@ -37,10 +37,10 @@ func (m *Member) LeaveAs(ctx context.Context, actor fsm.Actor) error {
 	if len(s.Escrow.Keys) > 0 && m.standing.sharesHistory(ctx, s) {
 		leave.Keys = fsm.List[fsm.ActKey]{}
 	}
-	if err := s.ReviewAsFormer(ctx, leave, actor, m.Name()); err != nil {
+	if err := s.ReviewAsFormer(ctx, leave, caller, m.Name()); err != nil {
 		return err
 	}
-	if _, err := s.CheckLoss(ctx, leave, actor, m.Name()); err != nil {
+	if _, err := s.CheckLoss(leave, caller, m.Name()); err != nil {
 		return err
 	}
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -22,7 +21,7 @@ func TestANodeThatWasLeftBehind(t *testing.T) {
 	shared := one.State()
 	members[1].node.Close()
 	nodetest.Eventually(t, "node1 continues alone", func() bool {
-		_, err := one.Recovery.Force(console, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
+		_, err := one.Recovery.Force(console.Actor, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
 		return err == nil
 	})
 
@@ -56,16 +55,16 @@ func TestANodeThatWasLeftBehind(t *testing.T) {
 	}
 }
 
-// losing runs an action, and repeats it with the ID of the loss for which it is refused.
-func losing(ctx context.Context, action func(context.Context) error) error {
-	err := action(ctx)
+// losing runs an action for the console, and repeats it with the ID of the loss for which it is refused.
+func losing(action func(fsm.Caller) error) error {
+	err := action(console)
 	if id := fsm.LossID(err); id != "" {
-		return action(fsm.AcceptLoss(ctx, id))
+		return action(console.AcceptLoss(id))
 	}
 	return err
 }
 
 // removeLosing removes a node, whatever is lost with it.
 func removeLosing(t *testing.T, by *Member, node string, giveUp bool) error {
-	return losing(t.Context(), func(ctx context.Context) error { return by.Remove(ctx, console, node, giveUp) })
+	return losing(func(caller fsm.Caller) error { return by.Remove(t.Context(), caller, node, giveUp) })
 }

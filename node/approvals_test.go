@@ -33,7 +33,7 @@ func TestApprovedPackage(t *testing.T) {
 	newSlot(t, members, "demo", fsm.Generated)
 	newKey(t, first, "demo", ecKey("one"))
 	waitFor(t, first, "one", "node2", coverage.Missing)
-	anna := newPerson(t, first, "anna", fsm.CryptoOfficer)
+	anna := newPerson(t, first, "anna", fsm.CryptoOfficer).Unreviewed()
 	vera, otto := newPerson(t, first, "vera", fsm.SecurityOfficer), newPerson(t, first, "otto", fsm.SecurityOfficer)
 	newPerson(t, first, "sofie", fsm.SecurityOfficer) // who could ask for a change of the policy
 	if err := first.Approvals.SetPolicy(t.Context(), console, "sync.build", 2, fsm.SecurityOfficer, nil); err != nil {
@@ -51,7 +51,7 @@ func TestApprovedPackage(t *testing.T) {
 	approve := func(id string, people ...fsm.Actor) {
 		t.Helper()
 		for _, p := range people {
-			if err := first.Approvals.Approve(t.Context(), p, id, first.State().Approvals[id].Hash); err != nil {
+			if err := first.Approvals.Approve(t.Context(), p.Unreviewed(), id, first.State().Approvals[id].Hash); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -68,7 +68,7 @@ func TestApprovedPackage(t *testing.T) {
 		t.Errorf("the requester approves: %v", err)
 	}
 	approve(id, otto)
-	if v, err := first.Approvals.Get(anna, id); err != nil || !v.Ready() || !v.Mine || v.MayDecide {
+	if v, err := first.Approvals.Get(anna.Actor, id); err != nil || !v.Ready() || !v.Mine || v.MayDecide {
 		t.Errorf("approved: %+v, %v", v, err)
 	}
 	newKey(t, first, "demo", ecKey("two")) // what would travel now is not what was approved
@@ -92,9 +92,9 @@ func TestApprovedPackage(t *testing.T) {
 }
 
 // atOnce begins the same approved act several times at the same moment, and counts those that ran.
-func atOnce(t *testing.T, m *Member, actor fsm.Actor, approve func(string)) int {
+func atOnce(t *testing.T, m *Member, caller fsm.Caller, approve func(string)) int {
 	t.Helper()
-	one := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
+	one := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
 	e, ok := errors.AsType[*fsm.Error](m.host.Acts.Do(t.Context(), one, func() error { return nil }))
 	if !ok || e.Approval == "" {
 		t.Fatalf("it needs no approval: %v", e)
@@ -115,15 +115,15 @@ func atOnce(t *testing.T, m *Member, actor fsm.Actor, approve func(string)) int 
 }
 
 // byHand: the act itself is refused, whoever asks the member for it, and nobody can ask without the right.
-func byHand(t *testing.T, m *Member, actor fsm.Actor) {
+func byHand(t *testing.T, m *Member, caller fsm.Caller) {
 	t.Helper()
-	if err := m.host.Acts.Do(t.Context(), acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "by hand"}, func() error {
+	if err := m.host.Acts.Do(t.Context(), acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "by hand"}, func() error {
 		t.Error("it was done")
 		return nil
 	}); !errors.Is(err, fsm.NeedsApproval) {
 		t.Errorf("%v", err)
 	}
-	if _, err := m.Sync.Build(t.Context(), newPerson(t, m, "dora", fsm.Auditor), "demo", nil); !errors.Is(err, fsm.Denied) {
+	if _, err := m.Sync.Build(t.Context(), newPerson(t, m, "dora", fsm.Auditor).Unreviewed(), "demo", nil); !errors.Is(err, fsm.Denied) {
 		t.Errorf("an auditor asks for a package: %v", err)
 	}
 }

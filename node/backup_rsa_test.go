@@ -152,12 +152,12 @@ func (c *rsaCluster) restores(t *testing.T, m *Member, r restore.Opened, labels 
 func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, approves fsm.Actor) {
 	t.Helper()
 	nodetest.CatchUp(t, c.members[0], c.members...)
-	if err := m.Escrow.Take(t.Context(), asks, "pki", c.prints[label]); err != nil {
+	if err := m.Escrow.Take(t.Context(), asks.Unreviewed(), "pki", c.prints[label]); err != nil {
 		t.Fatalf("%s: %v", label, err)
 	}
 	nodetest.Eventually(t, label+" is verified", func() bool { return coverage.EscrowCopyOf(m.State(), c.prints[label]).State.Good() })
 	c.lose(t, m, label)
-	job, err := recovered(t, m, asks, escrow.Recovery{Key: label}, approves)
+	job, err := recovered(t, m, asks.Unreviewed(), escrow.Recovery{Key: label}, approves)
 	if done, err := finish(t, m, job, err); err != nil || done.Report.Imported != 1 {
 		t.Fatalf("%s is recovered: %+v, %v", label, done.Report, err)
 	}
@@ -302,7 +302,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		listed.SHA256 = acts.DigestHex(listed.Wrapped)
 		listed.Checks = nil
 		act := acts.Act{
-			Actor:      console,
+			Caller:     console,
 			Permission: fsm.MayManageKeys,
 			Name:       "escrow.take",
 			Object:     "slot/pki",

@@ -36,7 +36,7 @@ func withBackups(dir string) func(*Config) {
 // recoveryCode has a cluster get one, and returns it as it is on the paper.
 func recoveryCode(t testing.TB, m *Member) string {
 	t.Helper()
-	shown, err := m.Backups.NewCode(console, false)
+	shown, err := m.Backups.NewCode(console.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestBackup(t *testing.T) {
 	if b, err := io.ReadAll(file); err != nil || len(b) == 0 || got.ID == f.Manifest.ID {
 		t.Errorf("downloaded: %d bytes, %v", len(b), err)
 	}
-	if e := m.State().Audit[len(m.State().Audit)-1]; e.Act != "backup.create" || e.Actor != console {
+	if e := m.State().Audit[len(m.State().Audit)-1]; e.Act != "backup.create" || e.Actor != console.Actor {
 		t.Errorf("the trail says %+v", e)
 	}
 	if list, err := m.Backups.List(t.Context()); err != nil || len(list) != 1 || list[0].File != run.File || list[0].Node != "node1" {
@@ -223,7 +223,7 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 		t.Error("somebody without an account gets a recovery code")
 	}
 
-	shown, err := m.Backups.NewCode(console, false)
+	shown, err := m.Backups.NewCode(console.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,8 +236,8 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 		}
 	}
 
-	dryRun := review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}.Guard(t.Context())
-	_, stopped := review.Of(m.Backups.ConfirmCode(dryRun, console, bytes.Clone(shown)))
+	dryRun := review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}.Guard(console)
+	_, stopped := review.Of(m.Backups.ConfirmCode(t.Context(), dryRun, bytes.Clone(shown)))
 	if locks, err := store.All[bool](m.node.store, store.Domains); err != nil || !stopped || len(locks) > 0 {
 		t.Errorf("a dry run stops: %v, and leaves %d locks: %v", stopped, len(locks), err)
 	}
@@ -247,7 +247,7 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	if err := m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown)); err != nil { // it confirms the owner again
 		t.Error(err)
 	}
-	if _, err := m.Backups.NewCode(console, false); !acts.IsRefusal(err) {
+	if _, err := m.Backups.NewCode(console.Actor, false); !acts.IsRefusal(err) {
 		t.Errorf("a second code: %v", err)
 	}
 
@@ -255,17 +255,17 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 		t.Errorf("another code: %v", err)
 	}
 
-	discarded, err := m.Backups.NewCode(console, true)
+	discarded, err := m.Backups.NewCode(console.Actor, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	m.Backups.DiscardCode(console)
+	m.Backups.DiscardCode(console.Actor)
 	if err := m.Backups.ConfirmCode(t.Context(), console, discarded); !acts.IsRefusal(err) {
 		t.Errorf("a code that was shown and discarded: %v", err)
 	}
 
-	next, err := m.Backups.NewCode(console, true)
+	next, err := m.Backups.NewCode(console.Actor, true)
 	if err != nil {
 		t.Fatal(err)
 	}

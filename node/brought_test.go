@@ -59,7 +59,7 @@ func TestReceiptByHand(t *testing.T) {
 		}
 		brought := 0
 		for _, e := range a.State().Audit {
-			if e.Act == "receipt.bring" && e.Actor == console && e.Result == fsm.Done {
+			if e.Act == "receipt.bring" && e.Actor == console.Actor && e.Result == fsm.Done {
 				brought++
 			}
 		}
@@ -113,7 +113,7 @@ func again(t *testing.T, cfg Config) *Member {
 // importAlone brings a package to a node without a quorum, imports it, and takes the receipt out.
 func importAlone(t *testing.T, m *Member, file []byte, id string) string {
 	t.Helper()
-	s, err := m.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+	s, err := m.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 // freeAddress finds an address that nothing listens on.
 func freeAddress(t testing.TB) string { return fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1)) }
@@ -224,7 +224,7 @@ func ship(t testing.TB, from, to *Member, slot string, receivers ...string) cove
 	}
 	defer f.Close()
 	nodetest.CatchUp(t, from, to)
-	staged, err := to.Sync.Stage(t.Context(), console, f)
+	staged, err := to.Sync.Stage(t.Context(), console.Actor, f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +248,7 @@ func TestTravel(t *testing.T) {
 	}
 	for _, m := range members[1:] {
 		staged := ship(t, members[0], m, "demo-ca")
-		preview, err := m.Sync.Preview(t.Context(), console, staged.SHA256)
+		preview, err := m.Sync.Preview(t.Context(), console.Actor, staged.SHA256)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -31,7 +31,7 @@ func newCustodians(t testing.TB, m *Member, names ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Custody.SetUp(t.Context(), as(name), []byte(custodianPassphrase+name), false); err != nil {
+		if err := m.Custody.SetUp(t.Context(), as(name).Unreviewed(), []byte(custodianPassphrase+name), false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -41,7 +41,7 @@ func newCustodians(t testing.TB, m *Member, names ...string) {
 func come(t testing.TB, m *Member, name string, requests ...string) []acts.Opening {
 	t.Helper()
 	nodetest.Eventually(t, "the custodian is known at "+m.Name(), func() bool { return m.State().Custodians[name].Key != "" })
-	job, err := m.Custody.Activate(t.Context(), as(name), custody.Activation{Passphrase: []byte(custodianPassphrase + name), Requests: requests})
+	job, err := m.Custody.Activate(t.Context(), as(name).Unreviewed(), custody.Activation{Passphrase: []byte(custodianPassphrase + name), Requests: requests})
 	done, _ := finish(t, m, job, err)
 	return done.Openings
 }
@@ -278,15 +278,15 @@ func TestSharedRefusals(t *testing.T) {
 		"no slot":      m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "nowhere", Threshold: 2, Holders: []string{"anna", "berta"}}),
 		"no node":      m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}, Nodes: []string{"node9"}}),
 		"not yet":      m.Slots.Prepare(ctx, console, "vault", []byte(manualCode)),
-		"no right":     m.Custody.Publish(ctx, as("anna"), custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}),
+		"no right":     m.Custody.Publish(ctx, as("anna").Unreviewed(), custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}),
 		"not a person": m.Custody.SetUp(ctx, console, []byte("a long passphrase"), false),
-		"again":        m.Custody.SetUp(ctx, as("anna"), []byte("a long passphrase"), false),
-		"short":        m.Custody.SetUp(ctx, as("berta"), []byte("short"), true),
-		"not UTF-8":    m.Custody.SetUp(ctx, as("berta"), []byte("a long passphrase \xff"), true),
-		"long":         m.Custody.SetUp(ctx, as("berta"), []byte(strings.Repeat("x", nodekey.MaxPassphrase+1)), true),
-		"another's":    m.Custody.Change(ctx, as("berta"), "anna", []byte(custodianPassphrase+"anna"), []byte("a long passphrase")),
+		"again":        m.Custody.SetUp(ctx, as("anna").Unreviewed(), []byte("a long passphrase"), false),
+		"short":        m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte("short"), true),
+		"not UTF-8":    m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte("a long passphrase \xff"), true),
+		"long":         m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte(strings.Repeat("x", nodekey.MaxPassphrase+1)), true),
+		"another's":    m.Custody.Change(ctx, as("berta").Unreviewed(), "anna", []byte(custodianPassphrase+"anna"), []byte("a long passphrase")),
 		"at a console": m.Custody.Change(ctx, console, "clara", []byte("another passphrase"), []byte("a long passphrase")),
-		"wrong old":    m.Custody.Change(ctx, as("berta"), "", []byte("another passphrase"), []byte("a long passphrase")),
+		"wrong old":    m.Custody.Change(ctx, as("berta").Unreviewed(), "", []byte("another passphrase"), []byte("a long passphrase")),
 	} {
 		if err == nil || !acts.IsRefusal(err) && !errors.Is(err, fsm.Denied) {
 			t.Errorf("%s: %v", name, err)
@@ -317,10 +317,10 @@ func TestSharedRefusals(t *testing.T) {
 	if err := m.Slots.Prepare(ctx, console, "vault", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Custody.Activate(ctx, as("anna"), custody.Activation{Passphrase: []byte("not her passphrase")}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "passphrase is wrong") {
+	if _, err := m.Custody.Activate(ctx, as("anna").Unreviewed(), custody.Activation{Passphrase: []byte("not her passphrase")}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "passphrase is wrong") {
 		t.Errorf("a wrong passphrase: %v", err)
 	}
-	if _, err := m.Custody.Activate(ctx, as("anna"), custody.Activation{}); !acts.IsRefusal(err) {
+	if _, err := m.Custody.Activate(ctx, as("anna").Unreviewed(), custody.Activation{}); !acts.IsRefusal(err) {
 		t.Errorf("nothing at all: %v", err)
 	}
 	// A custodian who is removed in the middle does not count, and another can still come.

@@ -37,7 +37,7 @@ func refusesCeremony(t *testing.T, m *Member, why, step, code string, more ...fu
 
 func loseRecoveryCode(t *testing.T, m *Member) (next string) {
 	t.Helper()
-	shown, err := m.Backups.NewCode(console, true)
+	shown, err := m.Backups.NewCode(console.Actor, true)
 	if err := errors.Join(err, m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown))); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestSpareCodeRelocks(t *testing.T) {
 	for from, file := range files {
 		n := open(t, testConfig(t, t.TempDir(), "node7"))
 		_, err := n.Entrance().Backup().Take(bytes.NewReader(file))
-		err = errors.Join(err, n.Restore(t.Context(), console, []byte(code), anna))
+		err = errors.Join(err, n.Restore(t.Context(), console.Actor, []byte(code), anna))
 		m, other := n.Member()
 		if err := errors.Join(err, other); err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestForgedSpareCode(t *testing.T) {
 	record := func(change func(*fsm.SetDomain)) {
 		t.Helper()
 		d := a.State().Slots[vault].Domain
-		set := &fsm.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console}
+		set := &fsm.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
 		change(set)
 		begin := &fsm.BeginAct{Act: "domain.spare", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
 		if err := a.host.Acts.DoAs(t.Context(), console, begin, func() error { return a.host.Apply(t.Context(), set, a.self()) }); err != nil {

@@ -195,7 +195,7 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 
 	n = open(t, testConfig(t, t.TempDir(), "node7"))
 	if _, err = n.Entrance().Backup().Take(bytes.NewReader(file)); err == nil {
-		err = n.Restore(t.Context(), console, []byte(code), anna)
+		err = n.Restore(t.Context(), console.Actor, []byte(code), anna)
 	}
 
 	m, other := n.Member()
@@ -269,7 +269,7 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 	}
 	old := downloaded(t, a)
 
-	shown, err := a.Backups.NewCode(console, true)
+	shown, err := a.Backups.NewCode(console.Actor, true)
 	next := string(shown)
 	if err := errors.Join(err, a.Backups.ConfirmCode(t.Context(), console, shown)); err != nil {
 		t.Fatal(err)
@@ -346,7 +346,7 @@ func TestDomainWithCards(t *testing.T) {
 	awaitProtected(t, newKey(t, a, vault, ecKey("later")), a, b)
 
 	d := a.State().Slots[vault].Domain // root on node1 names another key, which it knows
-	forged := &fsm.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console}
+	forged := &fsm.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
 	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, fsm.Denied) {
 		t.Errorf("a domain without a ceremony: %v", err)
 	}
@@ -365,7 +365,7 @@ func TestDomainWithCards(t *testing.T) {
 		t.Errorf("joining a forged domain: %v", err)
 	}
 
-	again := &fsm.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console} // whose key was stolen
+	again := &fsm.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console.Actor} // whose key was stolen
 	if err := record(again); err != nil {
 		t.Fatal(err)
 	}

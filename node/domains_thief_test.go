@@ -133,7 +133,7 @@ func officerCode(t *testing.T, m *Member, code string) (pin []byte) {
 		pin = need(domainkey.OfficerCode(ctx, key, slot.Seats[m.Name()].MaxCode))(t)
 		return nil
 	}
-	need(m.Restores.Unlock(t.Context(), restore.Unlocking{Actor: console, Slot: vault, Lock: lock, Code: need(backup.ParseCode([]byte(code)))(t), Use: open}))(t)
+	need(m.Restores.Unlock(t.Context(), restore.Unlocking{Caller: console, Slot: vault, Lock: lock, Code: need(backup.ParseCode([]byte(code)))(t), Use: open}))(t)
 	need(tokenIn(t, m, vault).Ceremony(t.Context(), pin))(t).Close()
 	return pin
 }

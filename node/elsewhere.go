@@ -84,7 +84,7 @@ func (n *Node) under(ctx context.Context, admin *hsm.Token, rec *identityRecord,
 
 // FoundUnder makes this node the first of a new cluster under an owner whose key is elsewhere. The cluster has no
 // owner key then: each node that is to join brings a certificate of that owner.
-func (n *Node) FoundUnder(ctx context.Context, actor fsm.Actor, name string, c Certified) (Founded, error) {
+func (n *Node) FoundUnder(ctx context.Context, caller fsm.Caller, name string, c Certified) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
@@ -112,5 +112,5 @@ func (n *Node) FoundUnder(ctx context.Context, actor fsm.Actor, name string, c C
 	if err := n.saveIdentity(&rec); err != nil {
 		return Founded{}, err
 	}
-	return n.found(ctx, actor, rec)
+	return n.found(ctx, caller, rec)
 }

@@ -216,14 +216,14 @@ func (e *Entrance) found(name, account, password string, offline bool, c *Certif
 
 	found := e.n.Found
 	if c != nil {
-		found = func(ctx context.Context, actor fsm.Actor, name string) (Founded, error) {
-			return e.n.FoundUnder(ctx, actor, name, *c)
+		found = func(ctx context.Context, caller fsm.Caller, name string) (Founded, error) {
+			return e.n.FoundUnder(ctx, caller, name, *c)
 		}
 	}
 
-	actor := fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}
+	caller := fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}.Unreviewed()
 	return e.begin(Entry{Founding: true, Account: account}, func(ctx context.Context) error {
-		f, err := found(ctx, actor, name)
+		f, err := found(ctx, caller, name)
 		if err != nil {
 			return err
 		}
@@ -237,7 +237,7 @@ func (e *Entrance) found(name, account, password string, offline bool, c *Certif
 				`run "keyferry setup-code" on the node for another setup code`, err)
 		}
 		if offline {
-			return m.Settings.DeclareOffline(ctx, actor)
+			return m.Settings.DeclareOffline(ctx, caller)
 		}
 		return nil
 	})

@@ -16,7 +16,8 @@ func TestMasterWherePeopleHaveTheCode(t *testing.T) {
 	allowEscrow(t, d.m, "vault")
 	d.policy("slot.set-mode")
 	create := func() error {
-		_, err := d.m.Escrow.CreateMaster(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
+		_, err := d.m.Escrow.CreateMaster(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}.Unreviewed(),
+			escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		return err
 	}
 

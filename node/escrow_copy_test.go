@@ -92,7 +92,7 @@ func TestUselessCopies(t *testing.T) {
 	must(b.Slots.Deactivate(ctx, console, "vault"))
 	for _, c := range cases {
 		act := acts.Act{
-			Actor:      console,
+			Caller:     console,
 			Permission: fsm.MayManageKeys,
 			Name:       "escrow.take",
 			Object:     "slot/" + c.listed.Slot,
@@ -124,7 +124,7 @@ func TestUselessCopies(t *testing.T) {
 
 	// An approval to recover a harmless key does not hand on the package key of another one.
 	reachable()
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
 	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))

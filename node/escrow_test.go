@@ -31,19 +31,19 @@ func allowEscrow(t testing.TB, m *Member, slot string) {
 }
 
 // recovered asks for a key from escrow, has others approve it, and repeats it.
-func recovered(t testing.TB, m *Member, actor fsm.Actor, r escrow.Recovery, approvers ...fsm.Actor) (*acts.Job, error) {
+func recovered(t testing.TB, m *Member, caller fsm.Caller, r escrow.Recovery, approvers ...fsm.Actor) (*acts.Job, error) {
 	t.Helper()
-	job, err := m.Escrow.Recover(t.Context(), actor, r)
+	job, err := m.Escrow.Recover(t.Context(), caller, r)
 	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
 		return job, err // others may have approved it already
 	}
 	for _, a := range approvers {
-		if err := m.Approvals.Approve(t.Context(), a, e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
+		if err := m.Approvals.Approve(t.Context(), a.Unreviewed(), e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
 			return nil, err
 		}
 	}
-	return m.Escrow.Recover(t.Context(), actor, r)
+	return m.Escrow.Recover(t.Context(), caller, r)
 }
 
 // signs has the key with a label sign, and openssl verify that.
@@ -100,8 +100,8 @@ func TestEscrow(t *testing.T) {
 	newSlot(t, []*Member{a}, "old", fsm.Generated)
 	newKey(t, a, "old", ecKey("earlier"))
 	ctx := t.Context()
-	sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer)
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer).Unreviewed()
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
 	vera := newPerson(t, a, "vera", fsm.Auditor)
 	otto := newPerson(t, a, "otto", fsm.Auditor)
 

@@ -160,14 +160,14 @@ func TestRefusedPackages(t *testing.T) {
 		{"a good head and 1 GiB", io.MultiReader(bytes.NewReader(good), io.LimitReader(zeros{}, 1<<30)), syncpkg.ErrMalformed, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := members[1].Sync.Stage(t.Context(), console, c.file)
+			_, err := members[1].Sync.Stage(t.Context(), console.Actor, c.file)
 			if !errors.Is(err, c.want) || !acts.IsRefusal(err) || !strings.Contains(fmt.Sprint(err), c.says) {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
 	t.Run("are in the trail", func(t *testing.T) {
-		if _, err := members[1].Sync.Stage(t.Context(), console, strings.NewReader("Dear administrator,\n")); err == nil { // again
+		if _, err := members[1].Sync.Stage(t.Context(), console.Actor, strings.NewReader("Dear administrator,\n")); err == nil { // again
 			t.Error("a text file was taken")
 		}
 		told := refusedEntries(members[1])
@@ -185,11 +185,11 @@ func TestRefusedPackages(t *testing.T) {
 		}
 	})
 	t.Run("for other receivers", func(t *testing.T) {
-		s, err := members[1].Sync.Stage(t.Context(), console, bytes.NewReader(forThird)) // it can be kept, and carried on
+		s, err := members[1].Sync.Stage(t.Context(), console.Actor, bytes.NewReader(forThird)) // it can be kept, and carried on
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := members[1].Sync.Preview(t.Context(), console, s.SHA256); !errors.Is(err, syncpkg.ErrNotReceiver) {
+		if _, err := members[1].Sync.Preview(t.Context(), console.Actor, s.SHA256); !errors.Is(err, syncpkg.ErrNotReceiver) {
 			t.Errorf("preview: %v", err)
 		}
 		if _, err := members[1].Sync.Import(t.Context(), console, s.SHA256); !errors.Is(err, syncpkg.ErrNotReceiver) {
@@ -200,7 +200,7 @@ func TestRefusedPackages(t *testing.T) {
 		}
 	})
 	t.Run("by the node that made it", func(t *testing.T) {
-		s, err := members[0].Sync.Stage(t.Context(), console, bytes.NewReader(good))
+		s, err := members[0].Sync.Stage(t.Context(), console.Actor, bytes.NewReader(good))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -209,7 +209,7 @@ func TestRefusedPackages(t *testing.T) {
 		}
 	})
 	t.Run("from a node that is not trusted any more", func(t *testing.T) {
-		s, err := members[1].Sync.Stage(t.Context(), console, bytes.NewReader(good))
+		s, err := members[1].Sync.Stage(t.Context(), console.Actor, bytes.NewReader(good))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -248,7 +248,7 @@ func TestImport(t *testing.T) {
 	a, b := members[0], members[1]
 	importOn := func(file []byte) (acts.Job, error) {
 		t.Helper()
-		s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+		s, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -269,11 +269,11 @@ func TestImport(t *testing.T) {
 			}
 		}
 		checkReceipts(t, members)
-		s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+		s, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p, err := b.Sync.Preview(t.Context(), console, s.SHA256); err != nil || p.Imported.IsZero() || p.There != 1 {
+		if p, err := b.Sync.Preview(t.Context(), console.Actor, s.SHA256); err != nil || p.Imported.IsZero() || p.There != 1 {
 			t.Errorf("preview of an imported package: %+v, %v", p, err)
 		}
 	})
@@ -281,7 +281,7 @@ func TestImport(t *testing.T) {
 		errs := make(chan error)
 		for range 4 {
 			go func() {
-				s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+				s, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 				if err == nil && s.SHA256 != acts.DigestHex(file) {
 					err = fmt.Errorf("kept as %s", s.SHA256)
 				}
@@ -301,7 +301,7 @@ func TestImport(t *testing.T) {
 	t.Run("cut off", func(t *testing.T) {
 		cut := errors.New("the browser went away")
 		for _, n := range []int{0, 10, len(file) / 2, len(file) - 1, len(file)} {
-			if _, err := b.Sync.Stage(t.Context(), console, io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(cut))); !errors.Is(err, cut) || acts.IsRefusal(err) {
+			if _, err := b.Sync.Stage(t.Context(), console.Actor, io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(cut))); !errors.Is(err, cut) || acts.IsRefusal(err) {
 				t.Errorf("after %d bytes: %v", n, err)
 			}
 		}

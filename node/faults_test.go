@@ -97,13 +97,13 @@ func TestWithoutQuorum(t *testing.T) {
 	if _, err := last.Invite(t.Context(), console, "", time.Hour); !errors.Is(err, fsm.NoLeader) {
 		t.Errorf("inviting without a quorum: %v", err)
 	}
-	if err := last.host.Acts.Note(t.Context(), console, fsm.NoteLogin, "account/root", fsm.Done, "by password"); err != nil {
+	if err := last.host.Acts.Note(t.Context(), console.Actor, fsm.NoteLogin, "account/root", fsm.Done, "by password"); err != nil {
 		t.Errorf("a note without a quorum: %v", err)
 	}
 	open(t, cfgs[0])
 	nodetest.Eventually(t, "the note is in the audit trail, with its time", func() bool {
 		return slices.ContainsFunc(last.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == fsm.NoteLogin && e.Node == "node3" && e.Actor == console && strings.Contains(e.Detail, "without a quorum; by password")
+			return e.Act == fsm.NoteLogin && e.Node == "node3" && e.Actor == console.Actor && strings.Contains(e.Detail, "without a quorum; by password")
 		})
 	})
 	nodetest.Eventually(t, "the activation is in the audit trail", func() bool {

@@ -21,7 +21,7 @@ type Founded struct {
 
 // Found makes this node the first of a new cluster: owner key and certificate, the node's identity, its
 // TLS certificate, and the replicated state with one member. It can be repeated after an interruption.
-func (n *Node) Found(ctx context.Context, actor fsm.Actor, name string) (Founded, error) {
+func (n *Node) Found(ctx context.Context, caller fsm.Caller, name string) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
@@ -40,11 +40,11 @@ func (n *Node) Found(ctx context.Context, actor fsm.Actor, name string) (Founded
 	if err := n.makeOwner(ctx, admin, &rec, name); err != nil {
 		return Founded{}, err
 	}
-	return n.found(ctx, actor, rec)
+	return n.found(ctx, caller, rec)
 }
 
 // found begins the cluster of a node that has its identity.
-func (n *Node) found(ctx context.Context, actor fsm.Actor, rec identityRecord) (Founded, error) {
+func (n *Node) found(ctx context.Context, caller fsm.Caller, rec identityRecord) (Founded, error) {
 	if err := n.software(&rec); err != nil {
 		return Founded{}, err
 	}
@@ -55,7 +55,7 @@ func (n *Node) found(ctx context.Context, actor fsm.Actor, rec identityRecord) (
 	if err != nil {
 		return Founded{}, err
 	}
-	if err := m.createCluster(ctx, actor, rec); err != nil {
+	if err := m.createCluster(ctx, caller, rec); err != nil {
 		return Founded{}, err
 	}
 	code, err := m.Accounts.NewFirstCode()
@@ -114,11 +114,11 @@ func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token, keyID stri
 }
 
 // createCluster puts the first command into the log of a new cluster.
-func (m *Member) createCluster(ctx context.Context, actor fsm.Actor, rec identityRecord) error {
+func (m *Member) createCluster(ctx context.Context, caller fsm.Caller, rec identityRecord) error {
 	if m.State().Cluster.ID == "" {
 		cmd := &fsm.CreateCluster{ID: rec.Cluster, Name: rec.ClusterName, Owner: rec.Owner,
 			Node: m.node.self(rec, fsm.KeyHash(m.Identity.pic))}
-		if _, err := m.Cluster.Apply(ctx, cmd, actor); err != nil {
+		if _, err := m.Cluster.Apply(ctx, cmd, caller); err != nil {
 			return err
 		}
 	}

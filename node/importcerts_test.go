@@ -73,11 +73,11 @@ func testLaterCertificate(t *testing.T, a, b *Member, id string) {
 	came := give(a)
 	file := resealed(t, a, b, func(*syncpkg.Header) {})
 	for _, first := range []bool{true, false} {
-		s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+		s, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := b.Sync.Preview(t.Context(), console, s.SHA256)
+		p, err := b.Sync.Preview(t.Context(), console.Actor, s.SHA256)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,11 +138,11 @@ func testCertificatesAlone(t *testing.T, from, to *Member, there hsm.Key) {
 		}
 		*content = syncpkg.Certificates(keys)
 	})
-	s, err := to.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+	s, err := to.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := to.Sync.Preview(t.Context(), console, s.SHA256); err != nil || p.There != 1 || p.Refused != 1 || p.New+p.Conflict != 0 {
+	if p, err := to.Sync.Preview(t.Context(), console.Actor, s.SHA256); err != nil || p.There != 1 || p.Refused != 1 || p.New+p.Conflict != 0 {
 		t.Errorf("preview: %+v, %v", p, err)
 	}
 	job, err := to.Sync.Import(t.Context(), console, s.SHA256)
@@ -193,7 +193,7 @@ func testCertificatePackage(t *testing.T, a, b *Member, id string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err = b.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, a, s))); err != nil {
+	if s, err = b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(bytesOf(t, a, s))); err != nil {
 		t.Fatal(err)
 	}
 	job, err = b.Sync.Import(t.Context(), console, s.SHA256)

@@ -216,13 +216,13 @@ func joinFailure(address string, err error) error {
 // Invite makes a one-time code that lets one node in, and returns it with the fingerprint that the new
 // node's administrator compares. Where others have to approve it first, the invitation comes with the error
 // that says so: it is good once they have, and for all of life from then on.
-func (m *Member) Invite(ctx context.Context, actor fsm.Actor, node string, life time.Duration) (Invitation, error) {
+func (m *Member) Invite(ctx context.Context, caller fsm.Caller, node string, life time.Duration) (Invitation, error) {
 	if err := m.node.checkOwnAddress(ctx, m.node.real.Load()); err != nil {
 		return Invitation{}, err
 	}
 	code, hash := fsm.NewJoinCode()
 	cmd := &fsm.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
-	_, applied := m.Cluster.Apply(ctx, cmd, actor)
+	_, applied := m.Cluster.Apply(ctx, cmd, caller)
 	if applied != nil && !errors.Is(applied, fsm.NeedsApproval) {
 		return Invitation{}, applied
 	}

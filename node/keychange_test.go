@@ -54,7 +54,7 @@ func TestConflictSettled(t *testing.T) {
 	refused("no slot", "no slot", first.Keys.RemoveHere(ctx, console, "nowhere", fpB, "ca", true))
 	refused("another name than the key has", "not \"Ca\"", second.Keys.RemoveHere(ctx, console, "demo", fpB, "Ca", true))
 	refused("the last copy", "alone holds the key", second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca", false))
-	if err := second.Keys.Rename(ctx, fsm.Actor{Kind: fsm.ByNode, Name: "node2"}, "demo", fpB, inventory.NewNames{Label: "x"}); err == nil {
+	if err := second.Keys.Rename(ctx, fsm.Actor{Kind: fsm.ByNode, Name: "node2"}.Unreviewed(), "demo", fpB, inventory.NewNames{Label: "x"}); err == nil {
 		t.Error("a node renames keys by itself")
 	}
 

@@ -191,7 +191,7 @@ func logSlot(t *testing.T, m *Member, slot string) {
 }
 
 // carry creates a package on one node and imports it on another, as a person does.
-func (p *programs) carry(from, to int, build func(context.Context, fsm.Actor, string, []string, ...string) (*acts.Job, error)) {
+func (p *programs) carry(from, to int, build func(context.Context, fsm.Caller, string, []string, ...string) (*acts.Job, error)) {
 	p.t.Helper()
 	t := p.t
 	a := p.members[from]
@@ -217,7 +217,7 @@ func (p *programs) carry(from, to int, build func(context.Context, fsm.Actor, st
 func (p *programs) bring(to int, file []byte) {
 	p.t.Helper()
 	m := p.members[to]
-	s, err := m.Sync.Stage(p.t.Context(), console, bytes.NewReader(file))
+	s, err := m.Sync.Stage(p.t.Context(), console.Actor, bytes.NewReader(file))
 	if err == nil {
 		job, refused := m.Sync.Import(p.t.Context(), console, s.SHA256)
 		_, err = finish(p.t, m, job, refused)

@@ -80,7 +80,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		newSlot(t, members[:1], "vault", fsm.Generated)
 		newSlot(t, members[:1], "recovered", fsm.Generated)
 		allowEscrow(t, a, "vault")
-		carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+		carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
 		vera := newPerson(t, a, "vera", fsm.Auditor)
 		sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
 		newPerson(t, a, "otto", fsm.Auditor)

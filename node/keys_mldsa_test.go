@@ -333,7 +333,7 @@ func (c pqCluster) escrow(t *testing.T) {
 	newSlot(t, c.members[:1], "soft", fsm.Generated)
 	allowEscrow(t, a, "vault")
 	allowEscrow(t, a, "soft")
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer)
+	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
 	vera := newPerson(t, a, "vera", fsm.Auditor)
 	newPerson(t, a, "otto", fsm.Auditor)
 	_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow"})

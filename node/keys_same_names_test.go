@@ -80,8 +80,8 @@ func TestRenameMeetsNewKey(t *testing.T) {
 
 		p.catchUp(0)
 		file, _ := source.Sync.Get(built.Result)
-		staged, _ := receiver.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, source, file)))
-		preview, err := receiver.Sync.Preview(t.Context(), console, staged.SHA256)
+		staged, _ := receiver.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(bytesOf(t, source, file)))
+		preview, err := receiver.Sync.Preview(t.Context(), console.Actor, staged.SHA256)
 		if err != nil {
 			t.Fatal(err)
 		}

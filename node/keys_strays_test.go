@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -72,9 +72,10 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 		t.Errorf("a new key with the certificate's ID: %v", err)
 	}
 
-	dryRun := fsm.WithReviewer(t.Context(), func(*fsm.State, fsm.Command, fsm.Actor) error { return errors.New("it was reviewed") })
+	dryRun := review.Gate{Node: first.Name(), Peers: first.Peers, Log: first, DryRun: true}.Guard(console)
 	public := must(x509.MarshalPKIXPublicKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()))
-	_, err = first.Issuing.Bring(dryRun, console, "zones", issuing.BroughtKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
+	_, err = first.Issuing.Bring(t.Context(), dryRun, "zones",
+		issuing.BroughtKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
 	if !errors.Is(err, issuing.ErrID) {
 		t.Errorf("the dry run of an import with the certificate's ID: %v", err)
 	}

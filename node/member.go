@@ -380,7 +380,7 @@ func (m *Member) Name() string { return m.node.cfg.Name }
 func (m *Member) Node() *Node { return m.node }
 
 // self is the daemon acting by itself.
-func (m *Member) self() fsm.Actor { return fsm.Actor{Kind: fsm.ByNode, Name: m.Name()} }
+func (m *Member) self() fsm.Caller { return fsm.Actor{Kind: fsm.ByNode, Name: m.Name()}.Unreviewed() }
 
 // run starts what goes on by itself.
 func (m *Member) run() {

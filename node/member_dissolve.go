@@ -75,17 +75,17 @@ func (m *Member) proveEmpty(ctx context.Context, label string) error {
 }
 
 // Dissolve makes the only node of a cluster without keys leave it. Afterwards the node refuses every act, and Node.Dissolved is closed.
-func (m *Member) Dissolve(ctx context.Context, actor fsm.Actor) error {
+func (m *Member) Dissolve(ctx context.Context, caller fsm.Caller) error {
 	if err := m.CheckDissolve(ctx); err != nil {
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: fsm.ActLeave, Object: "node/" + m.Name(),
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: fsm.ActLeave, Object: "node/" + m.Name(),
 		Detail: "the only node of a cluster without keys"}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		var emptied []string
 		for _, slot := range m.Slots.Here() {
-			removed, err := m.Slots.Remove(ctx, actor, slot.Label, true)
+			removed, err := m.Slots.Remove(ctx, caller, slot.Label, true)
 			if err != nil {
 				return fmt.Errorf("removing the empty slot %q: %w", slot.Label, err)
 			}

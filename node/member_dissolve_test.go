@@ -67,7 +67,7 @@ func TestInitByMistake(t *testing.T) {
 	if _, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.Restore(t.Context(), console, []byte(code), anna); err != nil {
+	if err := n.Restore(t.Context(), console.Actor, []byte(code), anna); err != nil {
 		t.Fatal(err)
 	}
 

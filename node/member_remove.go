@@ -29,32 +29,32 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 
 // Remove removes another node from the cluster, with its vote, its seats and the trust in it. It gets no more packages or
 // updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
-// whose code custodians share is refused unless giveUp confirms that their keys are lost. If a key would have no copy and no backup, ctx
-// must have the ID of that loss.
-func (m *Member) Remove(ctx context.Context, actor fsm.Actor, node string, giveUp bool) error {
+// whose code custodians share is refused unless giveUp confirms that their keys are lost. If a key would have no copy and no backup, the
+// caller must have the ID of that loss.
+func (m *Member) Remove(ctx context.Context, caller fsm.Caller, node string, giveUp bool) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
 
 	remove := &fsm.RemoveNode{Node: node, GiveUp: giveUp}
-	ctx, err := m.State().CheckLossForOlder(ctx, remove, actor, m.Name())
+	caller, err := m.State().CheckLossForOlder(ctx, remove, caller, m.Name())
 	if err != nil {
 		return err
 	}
-	return m.host.Apply(ctx, remove, actor)
+	return m.host.Apply(ctx, remove, caller)
 }
 
 // Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
-func (m *Member) Replace(ctx context.Context, actor fsm.Actor, name string, giveUp bool, life time.Duration) (Invitation, error) {
+func (m *Member) Replace(ctx context.Context, caller fsm.Caller, name string, giveUp bool, life time.Duration) (Invitation, error) {
 	asked, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	if _, err := m.Peers.health(asked, name); err == nil {
 		return Invitation{}, acts.Refuse("node %s is online. To replace it, stop its daemon first", name)
 	}
-	if err := m.Remove(ctx, actor, name, giveUp); err != nil {
+	if err := m.Remove(ctx, caller, name, giveUp); err != nil {
 		return Invitation{}, err
 	}
-	made, err := m.Invite(ctx, actor, name, life)
+	made, err := m.Invite(ctx, caller, name, life)
 	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
 		return made, fmt.Errorf("node %s was removed, but the invitation could not be created. Invite the new node: %w", name, err)
 	}
@@ -76,14 +76,14 @@ func (m *Member) Thefts() []coverage.Theft { return coverage.Thefts(m.State()) }
 // DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and packages in transit
 // to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts. It may also be a node that a
 // forced recovery has left behind.
-func (m *Member) DeclareStolen(ctx context.Context, actor fsm.Actor, node string) error {
+func (m *Member) DeclareStolen(ctx context.Context, caller fsm.Caller, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)
 	}
-	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, Stolen: true}, actor)
+	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, Stolen: true}, caller)
 }
 
 // SettleStolen marks a key of a stolen node as dealt with, or all of them if key is empty.
-func (m *Member) SettleStolen(ctx context.Context, actor fsm.Actor, record, key string) error {
-	return m.host.Apply(ctx, &fsm.SettleStolen{Record: record, Key: key}, actor)
+func (m *Member) SettleStolen(ctx context.Context, caller fsm.Caller, record, key string) error {
+	return m.host.Apply(ctx, &fsm.SettleStolen{Record: record, Key: key}, caller)
 }

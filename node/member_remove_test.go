@@ -41,7 +41,7 @@ func TestPauseAfterRemoval(t *testing.T) {
 		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0
 	})
 
-	if _, err := stays.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: stays.self(), Act: fsm.NoteSyslogGap, Object: "node/node1", Result: fsm.Done},
+	if _, err := stays.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: stays.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/node1", Result: fsm.Done},
 		stays.self()); err != nil {
 		t.Error(err)
 	}

@@ -20,7 +20,7 @@ type pastReplica struct {
 
 func (r *pastReplica) Watch() (*fsm.State, <-chan struct{}) { return r.state, nil }
 
-func (r *pastReplica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
+func (r *pastReplica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Caller) (uint64, error) {
 	r.kinds = append(r.kinds, cmd.Kind())
 	return 0, nil
 }

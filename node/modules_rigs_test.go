@@ -186,7 +186,7 @@ func (k rigKey) copy(t *testing.T, from, to rigNode) error {
 	defer f.Close()
 
 	nodetest.CatchUp(t, from.Member, to.Member)
-	staged, err := to.Sync.Stage(t.Context(), console, f)
+	staged, err := to.Sync.Stage(t.Context(), console.Actor, f)
 	if err != nil {
 		return err
 	}

@@ -68,12 +68,12 @@ func (n *Node) currentConfig() Config {
 
 // ChangeSettings runs apply, which changes these settings, as an action in the audit log. A node that is new, sealed or removed
 // cannot write to one.
-func (n *Node) ChangeSettings(ctx context.Context, actor fsm.Actor, settings []string, apply func() error) error {
+func (n *Node) ChangeSettings(ctx context.Context, caller fsm.Caller, settings []string, apply func() error) error {
 	m, err := n.Member()
 	if err != nil || m.StillMember() != nil || len(settings) == 0 {
 		return apply()
 	}
-	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
+	return m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
 		Detail: strings.Join(settings, ", ")}, apply)
 }
 

@@ -115,7 +115,7 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 }
 
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
-func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name string) (results []notify.TestResult, err error) {
+func (m *Member) TestNotifications(ctx context.Context, caller fsm.Caller, name string) (results []notify.TestResult, err error) {
 	if err := m.host.RefuseInRehearsal("notifies nobody"); err != nil {
 		return nil, err
 	}
@@ -135,8 +135,8 @@ func (m *Member) TestNotifications(ctx context.Context, actor fsm.Actor, name st
 			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
 
-	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "notification.test", Object: object}, func() error {
-		results = reporter.Test(ctx, recipients, actor, m.node.cfg.WebURL+"/notifications")
+	err = m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "notification.test", Object: object}, func() error {
+		results = reporter.Test(ctx, recipients, caller.Actor, m.node.cfg.WebURL+"/notifications")
 		var failed []string
 		for _, r := range results {
 			if !r.Delivered {

@@ -42,7 +42,7 @@ func (p *Peers) follow(ctx context.Context, name, address string) error {
 }
 
 // Locate tells this node the new address of another. It needs no majority, because it is for nodes that have all moved.
-func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address string) error {
+func (p *Peers) Locate(ctx context.Context, caller fsm.Caller, name, address string) error {
 	n, err := p.m.known(name)
 	if err != nil {
 		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
@@ -54,7 +54,7 @@ func (p *Peers) Locate(ctx context.Context, actor fsm.Actor, name, address strin
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
 	return p.m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := p.follow(ctx, name, address); err != nil {
 			return acts.Refusing(fmt.Errorf("nothing was changed: %w", err))

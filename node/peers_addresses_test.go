@@ -43,7 +43,7 @@ func TestNodesMove(t *testing.T) {
 	}
 
 	one := members[0]
-	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Doubt, "nodes locate") {
+	if v, err := one.Recovery.Remains(console.Actor); err != nil || !strings.Contains(v.Doubt, "nodes locate") {
 		t.Errorf("before it is forced to continue: %+v, %v", v, err)
 	}
 
@@ -84,7 +84,8 @@ func TestOneDirection(t *testing.T) {
 		return from.Obstacle == acts.OneWay && !from.Answers && to.Obstacle == acts.OneWay && to.Answers
 	})
 
-	if v, err := one.Recovery.Remains(console); err != nil || v.Obstacle == "" || !strings.Contains(v.Nodes[1].Cause, "cannot be reached at "+cfg.PeerAddress) {
+	if v, err := one.Recovery.Remains(console.Actor); err != nil || v.Obstacle == "" ||
+		!strings.Contains(v.Nodes[1].Cause, "cannot be reached at "+cfg.PeerAddress) {
 		t.Errorf("what is left: %+v, %v", v, err)
 	}
 	stopAll(hidden)

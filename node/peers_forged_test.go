@@ -26,7 +26,7 @@ func TestForgedCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	leader.Cluster.(*cluster.Cluster).Answer(t.Context(), other.Name(), cluster.Request{Kind: "slot.rotation", Actor: console, Data: data})
+	leader.Cluster.(*cluster.Cluster).Answer(t.Context(), other.Name(), cluster.Request{Kind: "slot.rotation", Actor: console.Actor, Data: data})
 	nodetest.Eventually(t, "the trail has the alarm of "+other.Name(), func() bool {
 		return slices.ContainsFunc(leader.State().Audit, func(e fsm.Entry) bool {
 			return e.Act == fsm.NoteForged && e.Node == other.Name() && e.Alert == fsm.AlertForged

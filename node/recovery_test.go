@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ func TestRecovery(t *testing.T) {
 	only.Extractable = false // so it does not travel
 	newKey(t, three, "payments", only)
 	nodetest.Eventually(t, "node2 knows of the key", func() bool { return one.State().Keys["payments"]["node3"].List().Len() == 1 })
-	if _, err := one.Recovery.Force(console, "FORCE NODE2 TO RULE WITHOUT NODE1 AND NODE3", false); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has its majority") {
+	if _, err := one.Recovery.Force(console.Actor, "FORCE NODE2 TO RULE WITHOUT NODE1 AND NODE3", false); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has its majority") {
 		t.Errorf("with a majority: %v", err)
 	}
 	for _, m := range []*Member{two, three} {
@@ -71,7 +70,7 @@ func forced(t *testing.T, one *Member) {
 	var v recovery.Remains
 	nodetest.Eventually(t, "node2 can be forced", func() (ok bool) {
 		var err error
-		if v, err = one.Recovery.Remains(console); err != nil {
+		if v, err = one.Recovery.Remains(console.Actor); err != nil {
 			t.Fatal(err)
 		}
 		return v.Obstacle == ""
@@ -79,10 +78,10 @@ func forced(t *testing.T, one *Member) {
 	if len(v.Lost) != 1 || v.Lost[0].Nodes[0] != "node3" || v.Needs != 0 || v.Owner || v.Nodes[0].Reach.Index == 0 || v.Nodes[0].Last.IsZero() {
 		t.Errorf("what is left: %+v", v)
 	}
-	if _, err := one.Recovery.Force(console, strings.ToLower(v.Sentence), false); err != recovery.ErrSentence {
+	if _, err := one.Recovery.Force(console.Actor, strings.ToLower(v.Sentence), false); err != recovery.ErrSentence {
 		t.Errorf("another sentence: %v", err)
 	}
-	f, err := one.Recovery.Force(console, v.Sentence, false)
+	f, err := one.Recovery.Force(console.Actor, v.Sentence, false)
 	if err != nil || len(f.Left) != 2 {
 		t.Fatalf("%+v, %v", f, err)
 	}
@@ -100,11 +99,11 @@ func forced(t *testing.T, one *Member) {
 // stays has the nodes that were left behind go on together, which makes two clusters, and then give up after all.
 func stays(t *testing.T, one *Member, left []*Member) {
 	t.Helper()
-	if err := one.Stay(t.Context(), console); !acts.IsRefusal(err) {
+	if err := one.Stay(t.Context(), console.Actor); !acts.IsRefusal(err) {
 		t.Errorf("the node that rules stays: %v", err)
 	}
 	for _, m := range left {
-		if err := m.Stay(t.Context(), console); err != nil {
+		if err := m.Stay(t.Context(), console.Actor); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -183,8 +182,8 @@ func replaceDead(t *testing.T, one, dead *Member) {
 	}
 	dead.node.Close()
 	var inv Invitation
-	err := losing(t.Context(), func(ctx context.Context) (err error) {
-		inv, err = one.Replace(ctx, console, dead.Name(), false, time.Hour)
+	err := losing(func(caller fsm.Caller) (err error) {
+		inv, err = one.Replace(t.Context(), caller, dead.Name(), false, time.Hour)
 		return err
 	})
 	if _, there := one.State().Nodes[dead.Name()]; err != nil || there || inv.Node != dead.Name() || inv.Code == "" {
@@ -199,7 +198,7 @@ func TestSuccessorOfTheOnlyMember(t *testing.T) {
 	one := members[0]
 	members[1].node.Close()
 	nodetest.Eventually(t, "node1 continues alone", func() bool {
-		_, err := one.Recovery.Force(console, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
+		_, err := one.Recovery.Force(console.Actor, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
 		return err == nil
 	})
 	other := joinAnew(t, one, open(t, testConfig(t, t.TempDir(), "node3")))

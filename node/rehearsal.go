@@ -75,13 +75,13 @@ func (m *Member) checkModuleForSlot(ctx context.Context, mod *hsm.Module) error 
 }
 
 // restoreCode takes the code of a token from a backup. In a rehearsal, that would open a token of the real cluster.
-func (m *Member) restoreCode(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *fsm.State) error {
+func (m *Member) restoreCode(ctx context.Context, caller fsm.Caller, backup string, from slots.Secret, then *fsm.State) error {
 	if !then.IsRehearsal() {
 		if err := m.host.RefuseInRehearsal("opens no token that the real cluster has created"); err != nil {
 			return err
 		}
 	}
-	return m.Slots.RestoreCode(ctx, actor, backup, from, then)
+	return m.Slots.RestoreCode(ctx, caller, backup, from, then)
 }
 
 // checkOwnAddress refuses to lead other nodes of a rehearsal to a real node. original is nil outside a rehearsal.

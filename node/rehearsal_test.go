@@ -46,10 +46,10 @@ func TestRehearsal(t *testing.T) {
 	sharing.Modules[1].Name = "network"
 	onRealHSM := open(t, sharing)
 	need(onRealHSM.Entrance().Backup().Take(bytes.NewReader(file)))(t)
-	checkRehearsalError(t, onRealHSM.Rehearse(ctx, console, []byte(code), anna), "must not use an HSM of the real cluster")
+	checkRehearsalError(t, onRealHSM.Rehearse(ctx, console.Actor, []byte(code), anna), "must not use an HSM of the real cluster")
 
 	first := beginRehearsal(t, open(t, spare("node1")), file, code)
-	result := need(first.RehearsalResult(console))(t)
+	result := need(first.RehearsalResult(console.Actor))(t)
 	if k := result.Keys; len(k) != 2 || result.Missing != 1 || !strings.Contains(k[0].Problem, "not extractable") || !k[1].Restored {
 		t.Errorf("the result: %+v", result)
 	}
@@ -87,7 +87,7 @@ func TestRehearsal(t *testing.T) {
 
 	later := open(t, testConfig(t, t.TempDir(), "later"))
 	need(later.Entrance().Backup().Take(bytes.NewReader(backupOf(t, joined))))(t)
-	checkRehearsalError(t, later.Restore(ctx, console, []byte(code), anna), "is from a rehearsal")
+	checkRehearsalError(t, later.Restore(ctx, console.Actor, []byte(code), anna), "is from a rehearsal")
 }
 
 // beginRehearsal leads a new node through the flow, until it has all that it can get.
@@ -95,23 +95,23 @@ func beginRehearsal(t *testing.T, n *Node, file []byte, code string) *Member {
 	t.Helper()
 	ctx := t.Context()
 	flow := n.RestoreFlow()
-	need(flow.Add(console, "", bytes.NewReader(file)))(t)
-	checkRehearsalError(t, flow.Unlock(console, []byte(code)), "")
-	if obstacle := need(flow.View(ctx, console))(t).Plan.Cluster.Obstacle; !strings.Contains(obstacle, "--rehearsal") {
+	need(flow.Add(console.Actor, "", bytes.NewReader(file)))(t)
+	checkRehearsalError(t, flow.Unlock(console.Actor, []byte(code)), "")
+	if obstacle := need(flow.View(ctx, console.Actor))(t).Plan.Cluster.Obstacle; !strings.Contains(obstacle, "--rehearsal") {
 		t.Errorf("a real restore beside the cluster: %q", obstacle)
 	}
 
 	checkRehearsalError(t, flow.ChooseRehearsal(true), "")
-	if plan := need(flow.View(ctx, console))(t).Plan.Cluster; plan.Obstacle != "" || !plan.Rehearsal {
+	if plan := need(flow.View(ctx, console.Actor))(t).Plan.Cluster; plan.Obstacle != "" || !plan.Rehearsal {
 		t.Fatalf("the plan: %+v", plan)
 	}
-	checkRehearsalError(t, n.Restore(ctx, console, []byte(code), anna), "the plan is for a rehearsal")
-	checkRehearsalError(t, n.Rehearse(ctx, console, []byte(code), anna), "")
+	checkRehearsalError(t, n.Restore(ctx, console.Actor, []byte(code), anna), "the plan is for a rehearsal")
+	checkRehearsalError(t, n.Rehearse(ctx, console.Actor, []byte(code), anna), "")
 
 	m := need(n.Member())(t)
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
-	checkRehearsalError(t, flow.Continue(console, restoreflow.Answers{}), "")
-	nodetest.Eventually(t, "only the key that no backup has is missing", func() bool { return need(m.RehearsalResult(console))(t).Missing == 1 })
+	checkRehearsalError(t, flow.Continue(console.Actor, restoreflow.Answers{}), "")
+	nodetest.Eventually(t, "only the key that no backup has is missing", func() bool { return need(m.RehearsalResult(console.Actor))(t).Missing == 1 })
 	return m
 }
 

@@ -226,7 +226,7 @@ func TestRejoinKeepsRelockedDomain(t *testing.T) {
 	members := newCluster(t, 3)
 	relock := func(previous string) string {
 		m := members[0]
-		shown, err := m.Backups.NewCode(console, true)
+		shown, err := m.Backups.NewCode(console.Actor, true)
 		if err = errors.Join(err, m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown))); err != nil {
 			t.Fatal(err)
 		}

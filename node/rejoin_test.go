@@ -142,11 +142,11 @@ func TestRejoinMinority(t *testing.T) {
 	if one.Cluster.Status().Quorum || two.Peers.Seen("node1").Answers || !isOpenHere(t, one, "payments") {
 		t.Error("node1 takes part, or has closed its slot")
 	}
-	if v, err := one.Recovery.Remains(console); err != nil || !strings.Contains(v.Obstacle, "majority of the nodes is running") {
+	if v, err := one.Recovery.Remains(console.Actor); err != nil || !strings.Contains(v.Obstacle, "majority of the nodes is running") {
 		t.Errorf("node1 can be forced to continue: %+v, %v", v, err)
 	}
 
-	s, err := one.Divergence.Split(t.Context(), console)
+	s, err := one.Divergence.Split(t.Context(), console.Actor)
 	if err != nil || s == nil {
 		t.Fatalf("%v, %v", s, err)
 	}

@@ -33,8 +33,8 @@ const drainTime = 30 * time.Second
 
 // ReplaceIdentityKey gives this node another identity key, certified as RenewIdentity says: pic is for the key of
 // NewKeyRequest. What the old key has signed stays good; the key itself is destroyed.
-func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x509.Certificate) error {
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+func (m *Member) ReplaceIdentityKey(ctx context.Context, caller fsm.Caller, pic *x509.Certificate) error {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err != nil {
 			return err
@@ -48,7 +48,7 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 			return acts.Refuse("%w", err)
 		}
 		m.node.cfg.Fault("rekey: certified")
-		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, actor); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, caller); err != nil {
 			return err
 		}
 		m.node.cfg.Fault("rekey: registered")
@@ -58,8 +58,8 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor fsm.Actor, pic *x
 
 // NewKeyRequest makes the identity key that is to replace the present one, unless it is there, and asks for a
 // certificate for it.
-func (m *Member) NewKeyRequest(ctx context.Context, actor fsm.Actor) (r *x509.CertificateRequest, err error) {
-	err = m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
+func (m *Member) NewKeyRequest(ctx context.Context, caller fsm.Caller) (r *x509.CertificateRequest, err error) {
+	err = m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err == nil {
 			r, err = m.renewal.request(key)

@@ -56,7 +56,7 @@ func startLoad(t testing.TB, members []*Member) *load {
 		l.tasks.Go(func() {
 			for ctx.Err() == nil {
 				try(m, "a write", func() error {
-					_, err := m.Cluster.Apply(ctx, &fsm.RecordNote{Actor: m.self(), Act: fsm.NoteSyslogGap, Object: "node/" + m.Name(), Result: fsm.Done}, m.self())
+					_, err := m.Cluster.Apply(ctx, &fsm.RecordNote{Actor: m.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/" + m.Name(), Result: fsm.Done}, m.self())
 					return err
 				})
 			}
@@ -228,10 +228,10 @@ func approvedMeanwhile(t *testing.T, m, holder *Member) {
 // keys, the trail, and packages that the cluster knows. A package that it does not know is refused.
 func signedBefore(t *testing.T, members []*Member, s coverage.Staged, file, unknown []byte) {
 	a, b := members[0], members[1]
-	if _, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file)); err != nil {
+	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file)); err != nil {
 		t.Errorf("a package from before: %v", err)
 	}
-	if _, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(unknown)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "the cluster does not know this file") {
+	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(unknown)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "the cluster does not know this file") {
 		t.Errorf("a package that the cluster does not know: %v", err)
 	}
 	if _, _, err := a.Sync.Receipt(t.Context(), s.Header.ID, "node2"); err != nil {
@@ -277,7 +277,7 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	a.link.Recheck()
 	b.link.Recheck()
 	nodetest.Eventually(t, "both are connected again", func() bool {
-		_, err := b.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: b.self(), Act: fsm.NoteSyslogGap, Object: "node/node2", Result: fsm.Done}, b.self())
+		_, err := b.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: b.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/node2", Result: fsm.Done}, b.self())
 		return err == nil
 	})
 	if err := b.ReplaceOwner(t.Context(), console, nil); err != nil {

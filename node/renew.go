@@ -53,11 +53,11 @@ const (
 // RenewIdentity has the identity key of this node certified anew: by the owner key on whichever node it is or, where
 // it is on none, by pic, which the owner has made elsewhere of IdentityRequest. Where others have to approve it,
 // the error says so; the certificate is used as soon as they have.
-func (m *Member) RenewIdentity(ctx context.Context, actor fsm.Actor, pic *x509.Certificate) error {
-	if err := m.renewal.revive(ctx, actor, pic); err != nil {
+func (m *Member) RenewIdentity(ctx context.Context, caller fsm.Caller, pic *x509.Certificate) error {
+	if err := m.renewal.revive(ctx, caller, pic); err != nil {
 		return err
 	}
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		pik, err := m.Identity.Signer()
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func (m *Member) RenewIdentity(ctx context.Context, actor fsm.Actor, pic *x509.C
 		if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
 			return m.renewal.certifiedUnder(ctx, next, pic)
 		}
-		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, actor); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, caller); err != nil {
 			return err
 		}
 		if err := m.Identity.adopt(ctx, pic); err != nil {

@@ -67,7 +67,7 @@ func (rn *renewal) allowRevival() {
 // revive is the part of a renewal that works without a majority. It acts only if there is no majority, and either this node's certificate is
 // invalid, or this node has the owner key and another's is. It then succeeds only if the majority returns. brought is a certificate that an
 // offline owner key has signed, or nil.
-func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Certificate) error {
+func (rn *renewal) revive(ctx context.Context, caller fsm.Caller, brought *x509.Certificate) error {
 	own := rn.invalid(rn.m.Identity.NodeCertificate())
 	m := rn.m
 	if m.Cluster.Status().Quorum || (!own && !(m.Identity.HoldsOwner() && rn.anyInvalid())) {
@@ -80,7 +80,7 @@ func (rn *renewal) revive(ctx context.Context, actor fsm.Actor, brought *x509.Ce
 		}
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
 	err := m.host.Acts.DoLocally(ctx, act, func() error {
 		m.Identity.renewing.Lock()
 		defer m.Identity.renewing.Unlock()

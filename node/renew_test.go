@@ -61,7 +61,7 @@ func TestRenewIdentity(t *testing.T) {
 	})
 	t.Run("a node that says that it was asked", func(t *testing.T) {
 		begun := &fsm.BeginAct{ID: fsm.NewID(), Act: renewAct, Object: "node/node2", Permission: fsm.MayManageNodes}
-		index, err := b.Cluster.Apply(t.Context(), &fsm.RecordAct{Actor: b.self(), Begin: begun}, b.self())
+		index, err := b.Cluster.Apply(t.Context(), &fsm.RecordAct{Actor: b.self().Actor, Begin: begun}, b.self())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,7 +44,7 @@ func requireCards(t *testing.T, m *Member) (keys []*ecdh.PrivateKey) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		asked, err := m.Backups.AskCard(console, holder)
+		asked, err := m.Backups.AskCard(console.Actor, holder)
 		if err != nil {
 			t.Fatal(err)
 		}

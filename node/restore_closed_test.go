@@ -35,7 +35,7 @@ func TestRestoreClosesASlotAgain(t *testing.T) {
 
 	first := open(t, testConfig(t, t.TempDir(), "node7"))
 	must(first.Entrance().Backup().Take(bytes.NewReader(file)))
-	must(nil, first.Restore(t.Context(), console, []byte(code), anna))
+	must(nil, first.Restore(t.Context(), console.Actor, []byte(code), anna))
 	m := first.member
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	create(m)

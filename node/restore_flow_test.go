@@ -46,18 +46,18 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	}
 
 	give := func(n *Node) restoreflow.View {
-		need(n.RestoreFlow().Add(console, "", bytes.NewReader(own)))(t)
-		need(n.RestoreFlow().Add(console, "", bytes.NewReader(later)))(t)
-		must(n.RestoreFlow().Unlock(console, []byte(code)))
-		return need(n.RestoreFlow().View(ctx, console))(t)
+		need(n.RestoreFlow().Add(console.Actor, "", bytes.NewReader(own)))(t)
+		need(n.RestoreFlow().Add(console.Actor, "", bytes.NewReader(later)))(t)
+		must(n.RestoreFlow().Unlock(console.Actor, []byte(code)))
+		return need(n.RestoreFlow().View(ctx, console.Actor))(t)
 	}
 
 	finish := func(n *Node) {
 		var v restoreflow.View
 		defer func() { t.Logf("%s: %+v", n.Name(), v.Steps) }()
-		must(n.RestoreFlow().Continue(console, restoreflow.Answers{}))
+		must(n.RestoreFlow().Continue(console.Actor, restoreflow.Answers{}))
 		nodetest.Eventually(t, "the flow rests", func() bool {
-			v, _ = n.RestoreFlow().View(ctx, console) // fails once the restore is finished
+			v, _ = n.RestoreFlow().View(ctx, console.Actor) // fails once the restore is finished
 			return v.Count(restoreflow.Working) == 0
 		})
 	}
@@ -66,7 +66,7 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 	if p := give(first).Plan; !p.Cluster.SameHSM || len(p.Files) != 2 || len(p.Slots) != 2 || p.Missing != 1 || len(p.Warnings) != 1 {
 		t.Fatalf("the plan: %+v", p)
 	}
-	must(first.Restore(ctx, console, []byte(code), anna))
+	must(first.Restore(ctx, console.Actor, []byte(code), anna))
 	finish(first)
 	m := need(first.Member())(t)
 	if m.State().Keys["late"]["node1"].List().Len() != 1 || len(m.State().Slots["late"].Vacant) != 1 {

@@ -28,7 +28,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		}
 	}
 
-	apply := func(m *Member, cmd fsm.Command, by fsm.Actor) {
+	apply := func(m *Member, cmd fsm.Command, by fsm.Caller) {
 		t.Helper()
 		_, err := m.Cluster.Apply(ctx, cmd, by)
 		must(err)
@@ -79,7 +79,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	_, err = n.Entrance().Backup().Take(bytes.NewReader(file))
 	must(err)
 	both := append(slices.Clone(anna), restore.Credentials{Name: "olga", Password: annasPassword})
-	if err := n.Restore(ctx, console, []byte(code), both); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "a sealed node runs at the address of node1") {
+	if err := n.Restore(ctx, console.Actor, []byte(code), both); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "a sealed node runs at the address of node1") {
 		t.Fatalf("while a node is sealed: %v", err)
 	}
 	sealed.Close()
@@ -87,22 +87,22 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if v, err := n.Entrance().Backup().Preview(ctx, []byte(code)); err != nil || v.Obstacle != "" || !slices.Equal(v.Restorers.Needed, []string{"anna", "olga"}) {
 		t.Errorf("preview: %+v, %v", v, err)
 	}
-	if err := n.Restore(ctx, console, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "add olga") {
+	if err := n.Restore(ctx, console.Actor, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "add olga") {
 		t.Fatalf("without the approver: %v", err)
 	}
 	if admin, err := findAdmin(ctx, n.runningModules()[0]); err != nil || admin.Serial != "" {
 		t.Errorf("the refused restore has changed the HSM: %+v, %v", admin, err)
 	}
 
-	must(n.Restore(ctx, console, []byte(code), both))
+	must(n.Restore(ctx, console.Actor, []byte(code), both))
 	m, err := n.Member()
 	must(err)
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	for _, name := range m.State().StillClosed() {
-		apply(m, &fsm.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, as("anna"))
+		apply(m, &fsm.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, as("anna").Unreviewed())
 	}
 
-	carl := as("carl")
+	carl := as("carl").Unreviewed()
 	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated}); !isUnconfirmed(err, "open_alone") {
 		t.Errorf("in generated mode: %v", err)
 	}
@@ -132,7 +132,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if err := sign(); err == nil || !strings.Contains(err.Error(), "is closed") || refused == nil || refused.Code != fsm.NeedsApproval {
 		t.Fatalf("before the client is resumed: %v, %v", err, refused)
 	}
-	apply(m, &fsm.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, as("olga"))
+	apply(m, &fsm.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, as("olga").Unreviewed())
 	must(sign())
 
 	// A cluster that has never heard of the key takes its purpose from the backup.

@@ -29,7 +29,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	first := open(t, testConfig(t, t.TempDir(), "node7"))
 	second := open(t, testConfig(t, t.TempDir(), "node8"))
 	must(first.Entrance().Backup().Take(bytes.NewReader(file)))
-	must(nil, first.Restore(t.Context(), console, []byte(code), anna))
+	must(nil, first.Restore(t.Context(), console.Actor, []byte(code), anna))
 	m := first.member
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	inv, err := m.Invite(t.Context(), console, "node8", time.Hour)

@@ -284,7 +284,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 	newSlot(t, []*Member{m}, "theirs", fsm.Generated)
 	newKey(t, m, "mine", ecKey("one"))
 	newKey(t, m, "theirs", ecKey("two"))
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed()
 	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
 		t.Fatal(err)
 	}
@@ -357,7 +357,7 @@ func TestRestoreInterrupted(t *testing.T) {
 	if err != nil || len(list) != 1 || list[0].State != coverage.PackageWaiting || !list[0].ForMe {
 		t.Fatalf("packages: %+v, %v", list, err)
 	}
-	if p, err := m.Sync.Preview(t.Context(), console, list[0].SHA256); err != nil || p.New != 1 {
+	if p, err := m.Sync.Preview(t.Context(), console.Actor, list[0].SHA256); err != nil || p.New != 1 {
 		t.Errorf("preview: %+v, %v", p, err)
 	}
 
@@ -401,7 +401,7 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 
 	for _, act := range []string{"backup.open", "backup.restore"} {
 		if !slices.ContainsFunc(fresh.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == act && e.Object == "slot/demo" && e.Actor == console && strings.Contains(e.Detail, "1 key")
+			return e.Act == act && e.Object == "slot/demo" && e.Actor == console.Actor && strings.Contains(e.Detail, "1 key")
 		}) {
 			t.Errorf("the audit log has no %s", act)
 		}

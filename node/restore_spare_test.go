@@ -26,12 +26,12 @@ func spareCardOf(t *testing.T, m *Member, key *ecdh.PrivateKey, locks ...[]byte)
 	ctx := t.Context()
 	spareKey := need(ecdh.P384().GenerateKey(rand.Reader))(t)
 	original := need(backups.FindCard(m.State(), checkOf(key)))(t)
-	asked := need(m.Backups.AskCard(console, original.Holder))(t)
+	asked := need(m.Backups.AskCard(console.Actor, original.Holder))(t)
 	spare := need(m.Backups.RegisterSpare(ctx, console, cardAnswers(t, asked.Text, spareKey), original))(t)
 	asked = need(m.Backups.AskCopy(ctx, console, original, spare, locks...))(t)
 	need(m.Backups.CopyCard(ctx, console, cardAnswers(t, asked.Text, key)))(t)
 
-	_, file, err := m.Backups.SpareFile(console, spare.Check())
+	_, file, err := m.Backups.SpareFile(console.Actor, spare.Check())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,28 +139,28 @@ func TestSpareCardAfterTheLossOfAll(t *testing.T) {
 	} {
 		forged := need(spares.Parse(file))(t)
 		forge(&forged.Shares[0])
-		need(flow.Add(console, "", bytes.NewReader(need(forged.Encode())(t))))(t)
+		need(flow.Add(console.Actor, "", bytes.NewReader(need(forged.Encode())(t))))(t)
 	}
 
-	need(flow.Add(console, "", bytes.NewReader(older)))(t)
-	need(flow.Add(console, "", bytes.NewReader(file)))(t)
-	if err := flow.Unlock(console, []byte(code)); err != nil {
+	need(flow.Add(console.Actor, "", bytes.NewReader(older)))(t)
+	need(flow.Add(console.Actor, "", bytes.NewReader(file)))(t)
+	if err := flow.Unlock(console.Actor, []byte(code)); err != nil {
 		t.Fatal(err)
 	}
-	if p := need(flow.View(ctx, console))(t).Plan; len(p.Cards) != 1 || !strings.Contains(p.Cards[0], "Anna (or the spare card "+checkOf(spare)) {
+	if p := need(flow.View(ctx, console.Actor))(t).Plan; len(p.Cards) != 1 || !strings.Contains(p.Cards[0], "Anna (or the spare card "+checkOf(spare)) {
 		t.Errorf("the plan needs %q", p.Cards)
 	}
 
-	if err := n.Restore(ctx, console, []byte(code), anna); err != nil {
+	if err := n.Restore(ctx, console.Actor, []byte(code), anna); err != nil {
 		t.Fatal(err)
 	}
-	if err := flow.Continue(console, restoreflow.Answers{}); err != nil {
+	if err := flow.Continue(console.Actor, restoreflow.Answers{}); err != nil {
 		t.Fatal(err)
 	}
 
 	var v restoreflow.View
 	nodetest.Eventually(t, "the flow asks for cards", func() bool {
-		v, _ = flow.View(ctx, console)
+		v, _ = flow.View(ctx, console.Actor)
 		return v.Cards != nil
 	})
 
@@ -178,7 +178,7 @@ func TestSpareCardGetsNoShareBeforeItIsApproved(t *testing.T) {
 	anna := requireCards(t, m)[0]
 	original := need(backups.FindCard(m.State(), checkOf(anna)))(t)
 	register := func(key *ecdh.PrivateKey) fsm.BackupCard {
-		asked := need(m.Backups.AskCard(console, original.Holder))(t)
+		asked := need(m.Backups.AskCard(console.Actor, original.Holder))(t)
 		return need(m.Backups.RegisterSpare(ctx, console, cardAnswers(t, asked.Text, key), original))(t)
 	}
 
@@ -198,7 +198,7 @@ func TestSpareCardGetsNoShareBeforeItIsApproved(t *testing.T) {
 	if _, err := m.Backups.AskCopy(ctx, console, original, spare); !acts.IsRefusal(err) {
 		t.Errorf("the request to the original: %v", err)
 	}
-	if m.Backups.MustChooseFirst(console, original, register(chosenKey)) {
+	if m.Backups.MustChooseFirst(console.Actor, original, register(chosenKey)) {
 		t.Error("a card that is chosen already has to be chosen again")
 	}
 }

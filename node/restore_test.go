@@ -99,7 +99,7 @@ func TestRestoreCluster(t *testing.T) {
 	if err != nil || len(v.People) != 3 || !slices.Equal(v.Nodes, []string{"node1", "node2"}) || v.Keys != 1 || v.SameHSM || !strings.Contains(v.Obstacle, "is not lost") {
 		t.Errorf("preview: %+v, %v", v, err)
 	}
-	if err := n.Restore(t.Context(), console, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "is not lost") {
+	if err := n.Restore(t.Context(), console.Actor, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "is not lost") {
 		t.Errorf("while the cluster lives: %v", err)
 	}
 
@@ -119,7 +119,7 @@ func TestRestoreCluster(t *testing.T) {
 		"nobody":           {code, nil, "security officer"},
 		"a crypto officer": {code, []restore.Credentials{{Name: "carl", Password: annasPassword}}, "security officer"},
 	} {
-		if err := n.Restore(t.Context(), console, []byte(c.code), c.people); !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) {
+		if err := n.Restore(t.Context(), console.Actor, []byte(c.code), c.people); !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if _, err := n.Member(); err == nil {
@@ -127,7 +127,7 @@ func TestRestoreCluster(t *testing.T) {
 		}
 	}
 
-	if err := n.Restore(t.Context(), console, []byte(code), anna); err != nil {
+	if err := n.Restore(t.Context(), console.Actor, []byte(code), anna); err != nil {
 		t.Fatal(err)
 	}
 
@@ -231,7 +231,7 @@ func TestRestoreWithHSM(t *testing.T) {
 					t.Errorf("the restore did not get to %s", at)
 				}
 			}()
-			n.Restore(context.Background(), console, []byte(code), anna)
+			n.Restore(context.Background(), console.Actor, []byte(code), anna)
 		}()
 
 		n.Close()

@@ -14,7 +14,7 @@ import (
 
 // Protect switches what protects this node's key: fsm.ByFile, ByPassphrase (which also gives it
 // another passphrase) or ByTPM. The key stays the same, so nothing that is sealed is touched.
-func (m *Member) Protect(ctx context.Context, actor fsm.Actor, by string, passphrase []byte) error {
+func (m *Member) Protect(ctx context.Context, caller fsm.Caller, by string, passphrase []byte) error {
 	defer clear(passphrase)
 	k := m.node.sealer
 	now := k.Where()
@@ -34,7 +34,7 @@ func (m *Member) Protect(ctx context.Context, actor fsm.Actor, by string, passph
 		return acts.Refuse("the protection must be %q, %q or %q, not %q", fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, by)
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
 		Detail: "from " + now.Protector + " to " + by}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		return k.Protect(by, passphrase, m.node.cfg.Fault)
@@ -54,11 +54,11 @@ func (n *Node) Sealing() nodekey.Sealing { return n.sealer.Where() }
 // Unseal opens the node key with a passphrase and resumes the node's work in the cluster. If a TPM
 // protects the key, passphrase is not used and the TPM is asked again.
 func (n *Node) Unseal(ctx context.Context, passphrase []byte) error {
-	return n.UnsealBy(ctx, passphrase, fsm.Actor{Kind: fsm.ByNode, Name: n.cfg.Name})
+	return n.UnsealBy(ctx, passphrase, fsm.Actor{Kind: fsm.ByNode, Name: n.cfg.Name}.Unreviewed())
 }
 
 // UnsealBy is Unseal on behalf of an actor. The audit entry is written afterwards, because a sealed node cannot write one.
-func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Actor) error {
+func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Caller) error {
 	defer clear(passphrase)
 	n.unsealing.Lock()
 	defer n.unsealing.Unlock()
@@ -98,7 +98,7 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Actor) er
 }
 
 // recordUnsealing logs who opened the node key. The key is open already, so a refusal changes nothing.
-func (m *Member) recordUnsealing(by fsm.Actor, wrong int) {
+func (m *Member) recordUnsealing(by fsm.Caller, wrong int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	permission := fsm.MayManageCodes
@@ -111,9 +111,9 @@ func (m *Member) recordUnsealing(by fsm.Actor, wrong int) {
 		detail += ", after " + acts.Plural(wrong, "wrong passphrase")
 	}
 
-	act := acts.Act{Actor: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}
+	act := acts.Act{Caller: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}
 	if err := m.host.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
-		m.log.Error("that the node key was opened is not in the audit log", "by", by, "error", err)
+		m.log.Error("that the node key was opened is not in the audit log", "by", by.Actor, "error", err)
 	}
 }
 

@@ -130,7 +130,7 @@ func TestProtect(t *testing.T) {
 	works()
 	nodetest.Eventually(t, "who has opened the node key is in the audit trail", func() bool {
 		return slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == "node.unseal" && e.Actor == console && e.Object == "node/node1" && strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
+			return e.Act == "node.unseal" && e.Actor == console.Actor && e.Object == "node/node1" && strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
 		})
 	})
 

@@ -65,7 +65,7 @@ func TestSettings(t *testing.T) {
 	if a.Settings.ClockLimit() != ClockLimit || a.Settings.SessionIdle() != 15*time.Minute || a.Settings.PackageLife() != 7*24*time.Hour || a.Settings.Notice() != "" {
 		t.Error("without settings other values hold")
 	}
-	v := a.Settings.View(console)
+	v := a.Settings.View(console.Actor)
 	if len(v.Settings) != 6 || v.Settings[0].Set || v.Settings[0].Value != "30" || v.Settings[0].Source != "configuration" || v.Settings[2].Value != "168" || v.Settings[2].Source != "default" || v.Lease != nil {
 		t.Errorf("the settings are %+v", v)
 	}
@@ -83,7 +83,7 @@ func TestSettings(t *testing.T) {
 	}
 	seen("the settings", func() bool { return b.Settings.Notice() == "For staff only." })
 	if b.Settings.ClockLimit() != 10*time.Second || b.Settings.SessionIdle() != 20*time.Minute || b.Settings.PackageLife() != 2*time.Hour {
-		t.Errorf("node2 has %+v", b.Settings.View(console))
+		t.Errorf("node2 has %+v", b.Settings.View(console.Actor))
 	}
 	if err := change(b, false, "session_idle", ""); err != nil {
 		t.Fatal(err)
@@ -110,9 +110,9 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 	if err := a.Settings.Take(ctx, console); err != nil {
 		t.Fatal(err)
 	}
-	mine := a.Settings.View(console)
-	nodetest.Eventually(t, "node2 sees who edits", func() bool { return b.Settings.View(console).Lease != nil })
-	if l := b.Settings.View(console).Lease; l.Yours || l.Node != "node1" || !mine.Lease.Yours || l.Until.Sub(l.Since) != fsm.LeaseTime {
+	mine := a.Settings.View(console.Actor)
+	nodetest.Eventually(t, "node2 sees who edits", func() bool { return b.Settings.View(console.Actor).Lease != nil })
+	if l := b.Settings.View(console.Actor).Lease; l.Yours || l.Node != "node1" || !mine.Lease.Yours || l.Until.Sub(l.Since) != fsm.LeaseTime {
 		t.Errorf("node1 sees %+v, node2 %+v", mine.Lease, l)
 	}
 	if err := change(b, false, "notice", "theirs"); !errors.Is(err, fsm.Conflict) || !strings.Contains(err.Error(), "root on node1") {
@@ -143,7 +143,8 @@ func leaseOfAnother(t *testing.T, a, b *Member, change func(*Member, bool, ...st
 		t.Fatal(err)
 	}
 	id := a.State().Lease.ID
-	if err := errors.Join(a.Settings.Extend(ctx, console, id), a.Settings.Release(ctx, console, id)); err != nil || a.Settings.View(console).Lease != nil {
+	if err := errors.Join(a.Settings.Extend(ctx, console, id), a.Settings.Release(ctx, console, id)); err != nil ||
+		a.Settings.View(console.Actor).Lease != nil {
 		t.Errorf("extend and release: %v", err)
 	}
 }

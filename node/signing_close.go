@@ -19,8 +19,8 @@ const (
 )
 
 // CloseClient closes a client, and returns the nodes that have not confirmed it, by name. The others return no further result to it.
-func (m *Member) CloseClient(ctx context.Context, actor fsm.Actor, name, reason string) (unconfirmed []string, err error) {
-	index, err := m.Signing.Close(ctx, actor, name, reason)
+func (m *Member) CloseClient(ctx context.Context, caller fsm.Caller, name, reason string) (unconfirmed []string, err error) {
+	index, err := m.Signing.Close(ctx, caller, name, reason)
 	if err != nil {
 		return nil, err
 	}

@@ -31,16 +31,16 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 
 // Deactivate closes a slot on this node, and returns the keys that are left without a backup. With backUp it backs them up first, and
 // leaves the slot open if that fails.
-func (m *Member) Deactivate(ctx context.Context, actor fsm.Actor, slot string, backUp bool) (backups.Unsaved, error) {
+func (m *Member) Deactivate(ctx context.Context, caller fsm.Caller, slot string, backUp bool) (backups.Unsaved, error) {
 	if backUp && m.Slots.IsOpen(slot) {
-		if err := m.Slots.CheckDeactivate(ctx, actor, slot); err != nil {
+		if err := m.Slots.CheckDeactivate(ctx, caller, slot); err != nil {
 			return backups.Unsaved{}, err
 		}
 		saving, cancel := context.WithTimeout(ctx, finalBackupTimeout)
 		defer cancel()
 		err := m.Keys.Look(saving, slot)
 		if err == nil {
-			err = m.Backups.Save(saving, actor, slot)
+			err = m.Backups.Save(saving, caller.Actor, slot)
 		}
 		if err != nil {
 			return backups.Unsaved{}, acts.Refuse("slot %q is still active, because its keys were not backed up: %w. "+
@@ -54,8 +54,8 @@ func (m *Member) Deactivate(ctx context.Context, actor fsm.Actor, slot string, b
 
 	u := m.Unsaved(ctx, slot)
 	if len(u.Keys) > 0 {
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "No backup while the slot is closed", Text: u.String()})
+		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "No backup while the slot is closed", Text: u.String()})
 	}
 
-	return u, m.Slots.Deactivate(ctx, actor, slot)
+	return u, m.Slots.Deactivate(ctx, caller, slot)
 }

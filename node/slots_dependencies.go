@@ -49,8 +49,8 @@ func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]
 	return d.m.Domains.NewOfficer(ctx, slot, limit)
 }
 
-func (d slotDomains) Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error {
-	return d.m.Domains.Enter(ctx, actor, slot, officer)
+func (d slotDomains) Enter(ctx context.Context, caller fsm.Caller, slot string, officer []byte) error {
+	return d.m.Domains.Enter(ctx, caller, slot, officer)
 }
 
 func syncDeps(m *Member) keysync.Around {

@@ -25,8 +25,8 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	}
 
 	newKey(t, m[0], "rootca", ecKey("root"))
-	carl := newPerson(t, m[0], "carl", fsm.CryptoOfficer)
-	sofie := newPerson(t, m[0], "sofie", fsm.SecurityOfficer)
+	carl := newPerson(t, m[0], "carl", fsm.CryptoOfficer).Unreviewed()
+	sofie := newPerson(t, m[0], "sofie", fsm.SecurityOfficer).Unreviewed()
 	nodetest.Eventually(t, "node2 knows carl", func() bool { _, known := m[1].State().Accounts["carl"]; return known })
 	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte("carls own code")}); err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestApproversSeeTheKeys(t *testing.T) {
 		waitFor(t, first, label, "node2", coverage.Missing)
 	}
 
-	anna := newPerson(t, first, "anna", fsm.CryptoOfficer)
+	anna := newPerson(t, first, "anna", fsm.CryptoOfficer).Unreviewed()
 	vera := newPerson(t, first, "vera", fsm.Auditor)
 	newPerson(t, first, "heidi", fsm.Auditor)
 	for _, act := range []string{"sync.build", "key.remove-here", "key.destroy", "seat.remove"} {

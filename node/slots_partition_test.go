@@ -101,7 +101,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	}
 	defer file.Close()
 
-	brought, err := two.Sync.Stage(t.Context(), console, file)
+	brought, err := two.Sync.Stage(t.Context(), console.Actor, file)
 	if err != nil {
 		t.Fatal(err)
 	}

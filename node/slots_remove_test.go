@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -183,8 +182,8 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	ctx := t.Context()
-	anna := newPerson(t, m, "anna", fsm.CryptoOfficer)
-	vera := newPerson(t, m, "vera", fsm.SecurityOfficer)
+	anna := newPerson(t, m, "anna", fsm.CryptoOfficer).Unreviewed()
+	vera := newPerson(t, m, "vera", fsm.SecurityOfficer).Unreviewed()
 	newPerson(t, m, "sofie", fsm.SecurityOfficer)
 	for _, label := range []string{"CA", "empty"} {
 		newSlot(t, []*Member{m}, label, fsm.Generated)
@@ -211,7 +210,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 		t.Errorf("once it was approved: %v", err)
 	}
 
-	vic := newPerson(t, m, "vic", fsm.CryptoUser)
+	vic := newPerson(t, m, "vic", fsm.CryptoUser).Unreviewed()
 	newSlot(t, []*Member{m}, "third", fsm.Generated)
 	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, fsm.Denied) {
 		t.Errorf("by somebody who may only open slots: %v", err)
@@ -286,8 +285,8 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	}
 
 	again := slots.NewSlot{Label: "CA", Mode: fsm.Generated}
-	reviewed, shown := local.Collect(ctx)
-	if err := m.Slots.Create(reviewed, console, again); !errors.Is(err, hsm.WrongCode) {
+	reviewed, shown := nodetest.Consenting(console)
+	if err := m.Slots.Create(ctx, reviewed, again); !errors.Is(err, hsm.WrongCode) {
 		t.Fatalf("while the token still refuses the code: %v", err)
 	}
 	if list, _ := shown.Take(); len(list) != 1 || !strings.Contains(list[0].Text, "uses up an attempt") {

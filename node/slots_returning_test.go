@@ -70,17 +70,17 @@ func (d desk) holds(slot, fp, kind string) {
 	})
 }
 
-func (d desk) remove(actor fsm.Actor, label string) slots.Leaving {
+func (d desk) remove(caller fsm.Caller, label string) slots.Leaving {
 	d.Helper()
-	l, err := d.m.Slots.Remove(d.Context(), actor, label, true)
+	l, err := d.m.Slots.Remove(d.Context(), caller, label, true)
 	d.must(err)
 	return l
 }
 
 // create can be repeated with the same code.
-func (d desk) create(actor fsm.Actor, n slots.NewSlot) error {
+func (d desk) create(caller fsm.Caller, n slots.NewSlot) error {
 	n.Code = bytes.Clone(n.Code)
-	return d.m.Slots.Create(d.Context(), actor, n)
+	return d.m.Slots.Create(d.Context(), caller, n)
 }
 
 // approve wants err to be a request for approval, and has a security officer approve it.
@@ -91,7 +91,7 @@ func (d desk) approve(err error) fsm.Approval {
 		d.Fatalf("got %v, want a request for approval", err)
 	}
 	a := d.m.State().Approvals[e.Approval]
-	d.must(d.m.Approvals.Approve(d.Context(), d.sofie, a.ID, a.Hash))
+	d.must(d.m.Approvals.Approve(d.Context(), d.sofie.Unreviewed(), a.ID, a.Hash))
 	return a
 }
 
@@ -126,23 +126,23 @@ func TestTakeBackInManualMode(t *testing.T) {
 	for _, label := range []string{"remembered", "forgotten"} {
 		newSlot(t, []*Member{d.m}, label, fsm.Generated)
 		fp := d.key(label, rootKey)
-		serial := d.remove(d.carl, label).Serial
+		serial := d.remove(d.carl.Unreviewed(), label).Serial
 		if label == "forgotten" {
-			if _, err := d.m.Slots.Forget(t.Context(), d.carl, label, true); !errors.Is(err, fsm.Denied) {
+			if _, err := d.m.Slots.Forget(t.Context(), d.carl.Unreviewed(), label, true); !errors.Is(err, fsm.Denied) {
 				t.Errorf("a crypto officer has a slot forgotten: %v", err)
 			}
-			_, err := d.m.Slots.Forget(t.Context(), d.sofie, label, true)
+			_, err := d.m.Slots.Forget(t.Context(), d.sofie.Unreviewed(), label, true)
 			d.must(err)
 		}
 
 		own := slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(manualCode)}
-		err := d.create(d.carl, own)
+		err := d.create(d.carl.Unreviewed(), own)
 		if _, absent := d.m.Slots.One(label); absent == nil {
 			t.Fatalf("%s: the token came back without an approval: %v", label, err)
 		}
 
 		d.approve(err)
-		d.must(d.create(d.carl, own))
+		d.must(d.create(d.carl.Unreviewed(), own))
 		d.seated(label, serial, fsm.Manual)
 		if label == "remembered" {
 			d.holds(label, fp, fsm.UseCA)
@@ -159,17 +159,17 @@ func TestTakeOverInAnotherMode(t *testing.T) {
 	for _, mode := range []string{fsm.Generated, slots.Kept} {
 		newSlot(t, []*Member{d.m}, mode, fsm.Manual)
 		d.key(mode, rootKey)
-		n = slots.NewSlot{Label: mode, Serial: d.remove(d.carl, mode).Serial, Mode: mode, Code: []byte(manualCode), ReplaceCode: true}
-		d.approve(d.create(d.carl, n))
+		n = slots.NewSlot{Label: mode, Serial: d.remove(d.carl.Unreviewed(), mode).Serial, Mode: mode, Code: []byte(manualCode), ReplaceCode: true}
+		d.approve(d.create(d.carl.Unreviewed(), n))
 		d.must(outside(t, d.m).Token(n.Serial).TryCode(t.Context(), []byte(manualCode)))
-		d.must(d.create(d.carl, n))
+		d.must(d.create(d.carl.Unreviewed(), n))
 		d.seated(mode, n.Serial, mode)
 	}
 
-	d.remove(d.carl, n.Label)
+	d.remove(d.carl.Unreviewed(), n.Label)
 	d.policy("slot.set-mode")
 	n.Mode = d.m.Slots.Return(t.Context(), slots.NewSlot{Label: n.Label, Serial: n.Serial}).Mode
-	d.must(d.create(d.carl, n))
+	d.must(d.create(d.carl.Unreviewed(), n))
 	d.seated(n.Label, n.Serial, slots.Kept)
 }
 
@@ -181,7 +181,7 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	newSlot(t, members[:1], "ca", fsm.Manual)
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "carl")
-	serial := d.remove(d.carl, "ca").Serial
+	serial := d.remove(d.carl.Unreviewed(), "ca").Serial
 
 	n := slots.NewSlot{Label: "plain", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)}
 	if r := d.m.Slots.Return(t.Context(), n); r.Mode != fsm.Manual || !strings.Contains(r.Note, "was in slot ca") || !strings.Contains(r.Note, "accounts (carl)") {
@@ -190,17 +190,17 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	if r := access.Shown(access.Hidden{Labels: []string{"ca"}}, d.m.Slots.Return(t.Context(), n)); strings.Contains(r.Note, "carl") {
 		t.Errorf("somebody who does not see the slot reads: %s", r.Note)
 	}
-	d.must(d.create(d.carl, n))
+	d.must(d.create(d.carl.Unreviewed(), n))
 	d.seated("plain", serial, fsm.Manual)
 	d.limited("plain", "carl")
 	d.holds("plain", fp, fsm.UseCA)
-	d.remove(d.carl, "plain")
+	d.remove(d.carl.Unreviewed(), "plain")
 
 	nodetest.CatchUp(t, members[0], members[1])
 	d.m = members[1]
 	n.Label = "moved"
 	d.must(d.m.node.modules[0].Restart(t.Context()))
-	asked := d.create(d.carl, n)
+	asked := d.create(d.carl.Unreviewed(), n)
 	if open, _ := d.m.node.modules[0].Token(serial).Holds(nil); open {
 		t.Error("the token stays open while its request waits")
 	}
@@ -211,7 +211,7 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 		t.Errorf("the request names the slots %v", from)
 	}
 
-	d.must(d.create(d.carl, n))
+	d.must(d.create(d.carl.Unreviewed(), n))
 	d.seated("moved", serial, fsm.Manual)
 	d.limited("moved", "carl")
 	d.holds("moved", fp, fsm.UseCA)
@@ -260,18 +260,18 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 	d.policy("seat.level")
 	d.policy("slot.create")
 
-	if l := d.remove(d.carl, "ca"); !strings.Contains(l.Memory(), "security level 3") {
+	if l := d.remove(d.carl.Unreviewed(), "ca"); !strings.Contains(l.Memory(), "security level 3") {
 		t.Errorf("people read: %s", l.Memory())
 	}
 
 	back := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
-	d.approve(d.create(d.carl, back))
-	if got := unconfirmed(t, d.create(d.carl, back)); !slices.Equal(got, []string{"send_keys"}) {
+	d.approve(d.create(d.carl.Unreviewed(), back))
+	if got := unconfirmed(t, d.create(d.carl.Unreviewed(), back)); !slices.Equal(got, []string{"send_keys"}) {
 		t.Errorf("to be confirmed: %v", got)
 	}
 
 	back.SendKeys = true
-	d.must(d.create(d.carl, back))
+	d.must(d.create(d.carl.Unreviewed(), back))
 	d.seated("ca", token.Serial, fsm.Generated)
 	if level := d.m.State().Slots["ca"].Seats["node1"].Level; level != 3 {
 		t.Fatalf("the token came back with level %d", level)
@@ -304,20 +304,21 @@ func TestRestoreAfterRemoval(t *testing.T) {
 	d.certify("ca", late, issuing.ForCA)
 	d.holds("ca", late, fsm.UseCA)
 	d.limit("ca", "carl")
-	deleteToken(t, d.m, d.remove(d.carl, "ca").Serial)
+	deleteToken(t, d.m, d.remove(d.carl.Unreviewed(), "ca").Serial)
 
-	d.must(d.create(d.carl, slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}))
-	opened, err := d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
+	d.must(d.create(d.carl.Unreviewed(), slots.NewSlot{Label: "ca", Mode: fsm.Manual, Code: []byte(manualCode)}))
+	opened, err := d.m.Restores.Open(t.Context(), d.carl.Unreviewed(), bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	d.must(err)
-	if _, err = d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID}); err == nil || !strings.Contains(err.Error(), "not admitted") {
+	if _, err = d.m.Restores.Restore(t.Context(), d.carl.Unreviewed(), restore.Choice{ID: opened.ID}); err == nil ||
+		!strings.Contains(err.Error(), "not admitted") {
 		t.Fatalf("a restore to a token with carl's own code: %v", err)
 	}
 
 	_, err = d.m.Slots.Admit(t.Context(), console, "ca", d.m.Name())
 	d.must(err)
-	opened, err = d.m.Restores.Open(t.Context(), d.carl, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
+	opened, err = d.m.Restores.Open(t.Context(), d.carl.Unreviewed(), bytes.NewReader(file), int64(len(file)), []byte(code), nil)
 	d.must(err)
-	jobs, err := d.m.Restores.Restore(t.Context(), d.carl, restore.Choice{ID: opened.ID})
+	jobs, err := d.m.Restores.Restore(t.Context(), d.carl.Unreviewed(), restore.Choice{ID: opened.ID})
 	d.must(err)
 	_, err = finish(t, d.m, jobs[0], nil)
 	d.must(err)
@@ -342,11 +343,11 @@ func TestRecoveredKeyKeepsItsPurpose(t *testing.T) {
 	d.policy("escrow.recover")
 
 	r := escrow.Recovery{Key: fp, Slot: "spare"}
-	_, err = d.m.Escrow.Recover(t.Context(), d.carl, r)
+	_, err = d.m.Escrow.Recover(t.Context(), d.carl.Unreviewed(), r)
 	if a := d.approve(err); !strings.Contains(a.Detail, `of slot "ca"`) {
 		t.Errorf("approvers read: %s", a.Detail)
 	}
-	job, err := d.m.Escrow.Recover(t.Context(), d.carl, r)
+	job, err := d.m.Escrow.Recover(t.Context(), d.carl.Unreviewed(), r)
 	_, err = finish(t, d.m, job, err)
 	d.must(err)
 	d.holds("spare", fp, fsm.UseCA)
@@ -363,7 +364,7 @@ func TestRenameForSigningClient(t *testing.T) {
 	d.must(err)
 	d.policy("signing.add")
 	rename := func(fp string, n inventory.NewNames) error {
-		return d.m.Keys.Rename(t.Context(), d.carl, "code", fp, n)
+		return d.m.Keys.Rename(t.Context(), d.carl.Unreviewed(), "code", fp, n)
 	}
 
 	d.must(rename(nightly, inventory.NewNames{Label: "old", ID: strings.Repeat("ab", hsm.MaxLabel)}))
@@ -381,7 +382,7 @@ func TestRenameForSigningClient(t *testing.T) {
 func TestOneAdministratorTakesTokensBack(t *testing.T) {
 	t.Parallel()
 	d := desk{T: t, m: newCluster(t, 1)[0]}
-	admin := newPerson(t, d.m, "admin", fsm.SecurityOfficer, fsm.CryptoOfficer)
+	admin := newPerson(t, d.m, "admin", fsm.SecurityOfficer, fsm.CryptoOfficer).Unreviewed()
 	newSlot(t, []*Member{d.m}, "ca", fsm.Generated)
 	fp := d.key("ca", rootKey)
 	d.limit("ca", "admin")

@@ -98,7 +98,7 @@ func TestReviewOfATokenWithAnotherLabel(t *testing.T) {
 	}
 
 	create := func(gate review.Gate) error {
-		return m.Slots.Create(gate.Guard(t.Context()), console, slots.NewSlot{Label: "ca", Serial: made.Serial, Mode: fsm.Manual, Code: []byte(manualCode)})
+		return m.Slots.Create(t.Context(), gate.Guard(console), slots.NewSlot{Label: "ca", Serial: made.Serial, Mode: fsm.Manual, Code: []byte(manualCode)})
 	}
 
 	r, stopped := review.Of(create(review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}))
@@ -142,11 +142,11 @@ func TestTakeNewToken(t *testing.T) {
 		t.Errorf("the overview does not show the new token: %+v", overview)
 	}
 
-	take := func(by fsm.Actor, serial string) error {
+	take := func(by fsm.Caller, serial string) error {
 		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)})
 	}
 
-	if err := take(fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}, made.Serial); !errors.Is(err, fsm.Denied) || mod.PID() != before {
+	if err := take(fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed(), made.Serial); !errors.Is(err, fsm.Denied) || mod.PID() != before {
 		t.Errorf("somebody who may not: %v; the module was process %d and is %d", err, before, mod.PID())
 	}
 	if err := take(console, "0123"); err == nil || !strings.Contains(err.Error(), "has no token with the serial number 0123") {

@@ -30,12 +30,12 @@ const ownerAct = "owner.make" // as the audit trail has it
 
 // ReplaceOwner puts the cluster under another owner: a key that is made here, or where poc is given, the one that has
 // made it elsewhere. It ends when the last node is certified; see fsm.State.Awaited.
-func (m *Member) ReplaceOwner(ctx context.Context, actor fsm.Actor, poc *x509.Certificate) error {
+func (m *Member) ReplaceOwner(ctx context.Context, caller fsm.Caller, poc *x509.Certificate) error {
 	how := "a key on this node"
 	if poc != nil {
 		how = "brought, SHA-256 " + identity.Fingerprint(poc)
 	}
-	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
 		if poc == nil {
 			if poc, err = m.Identity.makeOwner(ctx); err != nil {
 				return err
@@ -45,7 +45,7 @@ func (m *Member) ReplaceOwner(ctx context.Context, actor fsm.Actor, poc *x509.Ce
 			return acts.Refuse("%w", err)
 		}
 		m.node.cfg.Fault("owner: made")
-		_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, actor)
+		_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, caller)
 		m.node.cfg.Fault("owner: known")
 		return err
 	})

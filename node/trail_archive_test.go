@@ -48,7 +48,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	var writers sync.WaitGroup
 	for range 256 {
 		writers.Go(func() {
-			note := &fsm.RecordNote{Actor: console, Act: fsm.NoteLogin, Object: "account/anna", Result: fsm.Done}
+			note := &fsm.RecordNote{Actor: console.Actor, Act: fsm.NoteLogin, Object: "account/anna", Result: fsm.Done}
 			for lost.State().Audit[0].Seq == 1 {
 				if _, err := lost.Cluster.Apply(t.Context(), note, lost.self()); err != nil {
 					t.Error(err)
@@ -59,7 +59,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	}
 
 	writers.Wait()
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"} // who would not see isolated slots
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed() // who would not see isolated slots
 	if err := lost.Trail.Export(t.Context(), carl, new(bytes.Buffer), time.Time{}, time.Time{}); err == nil {
 		t.Error("a crypto officer can export")
 	}
@@ -76,7 +76,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	n := open(t, testConfig(t, t.TempDir(), "node7"))
 	_, err = n.Entrance().Backup().Take(bytes.NewReader(file))
 	must(err)
-	must(n.Restore(t.Context(), console, []byte(typed), anna))
+	must(n.Restore(t.Context(), console.Actor, []byte(typed), anna))
 	m, err := n.Member()
 	must(err)
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })

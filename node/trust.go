@@ -26,13 +26,13 @@ type Trust struct{ m *Member }
 
 // Set makes or removes the edge by which node trusting takes packages from node trusted. An edge to a node
 // whose certificate does not hold is not made: nothing could come by it.
-func (t *Trust) Set(ctx context.Context, actor fsm.Actor, trusting, trusted string, trust bool) error {
+func (t *Trust) Set(ctx context.Context, caller fsm.Caller, trusting, trusted string, trust bool) error {
 	if n, ok := t.m.State().Nodes[trusted]; ok && trust {
 		if _, err := t.m.Trust.believe(n, t.m.node.cfg.Now()); err != nil {
 			return acts.Refuse("%w; so nobody can trust it", err)
 		}
 	}
-	return t.m.host.Apply(ctx, &fsm.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, actor)
+	return t.m.host.Apply(ctx, &fsm.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, caller)
 }
 
 // believe returns the identity key that a member is registered with, if its certificate is good now: made by

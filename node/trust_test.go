@@ -140,7 +140,7 @@ func TestTrustDecides(t *testing.T) {
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	stage := func(file []byte) error {
-		_, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+		_, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 		return err
 	}
 	refused := func(t *testing.T, what string, err error, says string) {
@@ -152,7 +152,7 @@ func TestTrustDecides(t *testing.T) {
 	// refusedEverywhere is for a package that was staged while it was trusted.
 	refusedEverywhere := func(t *testing.T, s coverage.Staged, file []byte, says string) {
 		t.Helper()
-		_, err := b.Sync.Preview(t.Context(), console, s.SHA256)
+		_, err := b.Sync.Preview(t.Context(), console.Actor, s.SHA256)
 		refused(t, "preview", err, says)
 		_, err = b.Sync.Import(t.Context(), console, s.SHA256)
 		refused(t, "import", err, says)
@@ -270,7 +270,7 @@ func stoppedImport(t *testing.T, members []*Member, next *atomic.Pointer[hook]) 
 	if journal.IsOpen(b.node.store, s.Header.ID) {
 		t.Error("the journal is open: the import would go on")
 	}
-	interrupted := journal.Head{Package: s.Header.ID, File: s.SHA256, Slot: "demo", Actor: console, Began: time.Now()}
+	interrupted := journal.Head{Package: s.Header.ID, File: s.SHA256, Slot: "demo", Actor: console.Actor, Began: time.Now()}
 	if _, err := journal.Open(b.node.store, interrupted); err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func testOtherAttributes(t *testing.T, a, b *Member) {
 		SHA256: acts.DigestHex(file), Size: int64(len(file)), Expires: h.Expires}}, console); err != nil {
 		t.Fatal(err)
 	}
-	s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))
+	s, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}

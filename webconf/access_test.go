@@ -45,7 +45,7 @@ func TestWhoCanUse(t *testing.T) {
 	a.slot(t, "test", fsm.Generated)
 	a.colleague(t, "tess", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"test"}})
 	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: fsm.ActKey{Fingerprint: fp, Label: "root"}}
-	_, err := a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"})
+	_, err := a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed())
 	if httperr.Approval(err) == "" {
 		t.Fatalf("a crypto officer restores a key where others work with it: %v", err)
 	}
@@ -137,7 +137,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	a.slot(t, "gone", fsm.Manual)
 	apply(&fsm.SetPartition{Slot: "gone", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
 	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: fsm.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
-	_, err = a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"})
+	_, err = a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed())
 	if httperr.Approval(err) == "" {
 		t.Fatalf("got %v, want a request", err)
 	}

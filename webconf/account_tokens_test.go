@@ -119,7 +119,7 @@ func TestTokenPages(t *testing.T) {
 		}
 
 		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, fsm.Denied) {
+		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor.Unreviewed()); !errors.Is(err, fsm.Denied) {
 			t.Fatalf("a token adds an account: %v", err)
 		}
 

@@ -36,7 +36,7 @@ func TestKeysWithSlotTokens(t *testing.T) {
 
 	clientsFor := func(slot string) (onA, onB *api.Client) {
 		req := authn.TokenRequest{Name: slot, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
-		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, req, time.Now())
+		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), req, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,7 +21,7 @@ func TestTokenForOneSlot(t *testing.T) {
 	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	a.slot(t, "own", fsm.Manual)
 	request := authn.TokenRequest{Name: "ci", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"own"}}}}
-	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, request, time.Now())
+	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), request, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,8 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	// A policy needs somebody to spare, so another officer has a passkey, too.
 	dora := a.colleague(t, "dora", officer)
 	device := fsm.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device}, fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device},
+		fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes")).
@@ -73,7 +74,7 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	// A passkey for somebody who approves takes approvals as well.
 	bob.get("/policies").wants(t, http.StatusOK, "signed with passkeys")
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "emil", Passkey: fsm.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
-		fsm.Actor{Kind: fsm.ByAccount, Name: "emil"}); err == nil || !strings.Contains(err.Error(), "needs the approval") {
+		fsm.Actor{Kind: fsm.ByAccount, Name: "emil"}.Unreviewed()); err == nil || !strings.Contains(err.Error(), "needs the approval") {
 		t.Errorf("a passkey for an approver: %v", err)
 	}
 }

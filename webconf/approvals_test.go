@@ -196,7 +196,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 		t.Fatal("the invitation is good before it is approved")
 	}
 	var waiting []string
-	for _, v := range a.Approvals.List(root) {
+	for _, v := range a.Approvals.List(root.Actor) {
 		if v.Act == "invite.add" && v.Detail == "node9" && v.State == fsm.ApprovalWaiting {
 			waiting = append(waiting, v.ID)
 		}

@@ -19,7 +19,7 @@ func TestAuditByPeople(t *testing.T) {
 
 	self := fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}
 	note := &fsm.RecordNote{Actor: self, Act: fsm.NoteLoginRefused, Object: "account/alice", Result: fsm.Refused}
-	if _, err := a.Cluster.Apply(t.Context(), note, self); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), note, self.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 

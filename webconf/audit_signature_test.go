@@ -21,7 +21,7 @@ func TestFindSignature(t *testing.T) {
 	use := &fsm.KeyUse{Time: time.Now(), Client: "build", Slot: "code", Key: "01", Label: "release", Operation: fsm.Signatures, Mechanism: "rsa-pss",
 		Result: acts.DigestHex(signature)}
 	report := &fsm.ReportUses{Items: []fsm.UseItem{{ID: fsm.NewID(), Use: use}}}
-	if _, err := a.Cluster.Apply(t.Context(), report, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), report, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 

@@ -35,7 +35,7 @@ func TestExportAudit(t *testing.T) {
 		t.Errorf("an export of nothing: %+v, %v", v, err)
 	}
 	b.post("/audit/export", "since", "yesterday").wants(t, http.StatusBadRequest)
-	root := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	root := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 	officer, user := []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}, []fsm.RoleGrant{{Role: fsm.CryptoUser}}
 	if _, err := a.Accounts.Add(t.Context(), root, people.NewPerson{Name: "sonja", Roles: officer}); err != nil {
 		t.Fatal(err)

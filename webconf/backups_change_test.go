@@ -30,7 +30,7 @@ func TestChangeByPages(t *testing.T) {
 	}
 
 	newCode := func(says string) string {
-		code, err := a.Backups.NewCode(root, true)
+		code, err := a.Backups.NewCode(root.Actor, true)
 		must(err)
 		must(a.Backups.ConfirmCode(t.Context(), root, []byte(string(code))))
 		b.get(base.ChangeCodePath).wants(t, http.StatusOK, says)

@@ -73,7 +73,7 @@ func TestDestinationsByPages(t *testing.T) {
 	b.post("/backups/test", "target", "other").wants(t, http.StatusConflict, "it has usb, nas")
 	b.get("/audit").wants(t, http.StatusOK, "Destination for backups tested")
 
-	shown, err := a.Backups.NewCode(root, false)
+	shown, err := a.Backups.NewCode(root.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}

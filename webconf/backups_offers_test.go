@@ -21,7 +21,7 @@ import (
 // firstBackup creates the recovery code, and waits for the scheduled backup that follows it.
 func (a *appliance) firstBackup(t *testing.T) {
 	t.Helper()
-	code, err := a.Backups.NewCode(root, false)
+	code, err := a.Backups.NewCode(root.Actor, false)
 	if err == nil {
 		err = a.Backups.ConfirmCode(t.Context(), root, code)
 	}

@@ -291,7 +291,7 @@ func wantsApproval(t *testing.T, first *appliance) {
 		t.Fatal(err)
 	}
 	loss, _ := first.State().LossWithNode("node3")
-	if _, err := first.Cluster.Apply(fsm.AcceptLoss(t.Context(), loss), &fsm.RemoveNode{Node: "node3"}, root); !errors.Is(err, fsm.NeedsApproval) {
+	if _, err := first.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node3"}, root.AcceptLoss(loss)); !errors.Is(err, fsm.NeedsApproval) {
 		t.Fatalf("removing a node: %v", err)
 	}
 }

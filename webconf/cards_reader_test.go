@@ -254,7 +254,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	}
 
 	a.sees(t, 1)
-	shown, err := a.Backups.NewCode(root, false)
+	shown, err := a.Backups.NewCode(root.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -131,7 +131,7 @@ func TestCardsByPages(t *testing.T) {
 	a.sees(t, 1) // SoftHSM can hide another program's key for a second
 	b := a.loggedIn(t)
 	b.get("/backups/cards").wants(t, http.StatusOK, "The recovery code alone opens", "No card is registered yet")
-	shown, err := a.Backups.NewCode(root, false)
+	shown, err := a.Backups.NewCode(root.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}

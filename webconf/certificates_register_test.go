@@ -91,7 +91,7 @@ var registerPages = map[string]func(*situation.Situation) base.Page{
 	},
 	"overview": func(v *situation.Situation) base.Page {
 		o := alertpages.NewOverviewView(v, nil)
-		o.Timeline = timeline.For(v, register.Of(v), root)
+		o.Timeline = timeline.For(v, register.Of(v), root.Actor)
 		return base.Page{Name: "overview", Nav: "/", Data: o}
 	},
 }

@@ -74,7 +74,7 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	if err := a.CRLs.Change(t.Context(), root, "CA", second, issuing.CRLChange{On: new(true)}); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := a.CRLs.Preview(t.Context(), root, "CA", second)
+	plan, err := a.CRLs.Preview(t.Context(), root.Actor, "CA", second)
 	if err != nil || a.State().CRLs[second].Settings.Days != 365 || !strings.Contains(strings.Join(plan.Warnings, " "), "--days 7 --automatic") {
 		t.Errorf("%+v, %v", plan, err)
 	}

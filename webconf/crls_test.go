@@ -159,7 +159,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	eventually(t, "both nodes can sign", func() bool {
-		_, err := nodes[1].CRLs.Preview(t.Context(), root, "CA", key.Fingerprint)
+		_, err := nodes[1].CRLs.Preview(t.Context(), root.Actor, "CA", key.Fingerprint)
 		return err == nil
 	})
 

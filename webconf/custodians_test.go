@@ -149,7 +149,7 @@ func TestCustodianAtTheConsole(t *testing.T) {
 			t.Errorf("%s is recorded as %q, want %q", act, who[act], want)
 		}
 	}
-	if _, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "bob"}, custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
+	if _, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "bob"}.Unreviewed(), custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
 		t.Errorf("somebody who is logged in gives another's share: %v", err)
 	}
 

@@ -129,7 +129,7 @@ func TestInspectTokenOfOthers(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}
+	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed()
 
 	fingerprint, formFor := newKeyFile(t)
 	a.slot(t, "clone", fsm.Manual)

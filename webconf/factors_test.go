@@ -293,7 +293,7 @@ func TestOthersLogin(t *testing.T) {
 	officer.follow(officer.post(path, "name", "bob")).wants(t, http.StatusOK, " of bob.")
 
 	lock := &fsm.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
-	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 	a.browser(t).post("/login", "name", "bob", "password", testPassword).wants(t, http.StatusTooManyRequests, "is locked until")

@@ -331,7 +331,7 @@ func (o oneLogin) packages(t *testing.T) {
 }
 
 func (o oneLogin) backups(t *testing.T) {
-	code, err := o.one.Backups.NewCode(root, false)
+	code, err := o.one.Backups.NewCode(root.Actor, false)
 	if err == nil {
 		err = o.one.Backups.ConfirmCode(t.Context(), root, slices.Clone(code))
 	}
@@ -538,7 +538,7 @@ func (o oneLogin) offline(t *testing.T) {
 		eventually(t, "node2 has removed "+name, func() bool {
 			// The leader hands over first. If that fails, the error says to check and try again.
 			loss, _ := o.two.State().LossWithNode(name)
-			if err := o.two.Remove(fsm.AcceptLoss(t.Context(), loss), root, name, true); errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Conflict) {
+			if err := o.two.Remove(t.Context(), root.AcceptLoss(loss), name, true); errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Conflict) {
 				t.Log(err)
 			} else if err != nil && !errors.Is(err, fsm.NotFound) {
 				t.Fatal(err)

@@ -275,7 +275,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 	}
 	eventually(t, "node2 lists the certificate", func() bool { return d.State().Keys["ca"]["node2"].List().Get(pss).Certificates == 1 })
 
-	text, err := d.Backups.NewCode(root, false)
+	text, err := d.Backups.NewCode(root.Actor, false)
 	d.must(err)
 	code, err := backup.ParseCode(bytes.Clone(text))
 	d.must(errors.Join(err, d.Backups.ConfirmCode(t.Context(), root, text)))

@@ -49,14 +49,14 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
-	actor := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}
-	_, err := a.Signing.Add(t.Context(), actor, signing.NewClient{Name: "ci", Slot: "ca", Keys: []string{"test-key"}})
-	request, err := a.Approvals.Get(actor, httperr.Approval(err))
+	caller := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed()
+	_, err := a.Signing.Add(t.Context(), caller, signing.NewClient{Name: "ci", Slot: "ca", Keys: []string{"test-key"}})
+	request, err := a.Approvals.Get(caller.Actor, httperr.Approval(err))
 	if err != nil || len(request.Keys) != 1 || request.Keys[0].Label != "test-key" || len(request.Reaches) > 0 {
 		t.Fatalf("the request lists %+v and %+v: %v", request.Keys, request.Reaches, err)
 	}
 	alice.get(paths.Approval(request.ID)).wants(t, http.StatusOK, "The grant follows the label")
-	if err := a.Keys.SetPurpose(t.Context(), actor, "ca", request.Keys[0].Fingerprint, fsm.UseOCSP); httperr.Approval(err) == "" {
+	if err := a.Keys.SetPurpose(t.Context(), caller, "ca", request.Keys[0].Fingerprint, fsm.UseOCSP); httperr.Approval(err) == "" {
 		t.Errorf("another purpose under the policy: %v", err)
 	}
 }

@@ -275,7 +275,7 @@ func BenchmarkKeyLists(b *testing.B) {
 			Seq:    uint64(i),
 			Time:   time.Now(),
 			Node:   "node1",
-			Actor:  root,
+			Actor:  root.Actor,
 			Act:    "key.create",
 			Object: "slot/Slot01",
 			Result: fsm.Done,

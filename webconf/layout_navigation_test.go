@@ -78,7 +78,7 @@ func TestNavigation(t *testing.T) {
 		t.Error("a slot that is not isolated has a row for it")
 	}
 
-	root := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}
+	root := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed()
 	for _, change := range []fsm.Command{&fsm.SetTrust{Trusting: "node1", Trusted: "node2"}, &fsm.SetIsolation{Slot: "CA", Isolated: true}} {
 		if _, err := a.Cluster.Apply(t.Context(), change, root); err != nil {
 			t.Fatal(err)

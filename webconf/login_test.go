@@ -49,7 +49,7 @@ func TestLoginAPI(t *testing.T) {
 		t.Errorf("factors: %+v", factors)
 	}
 	s.ask(post, "/people/alice/factors/remove", map[string]string{"factor": "certificate"}, 204, nil)
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 	s.ask(get, "/people/alice/factors", nil, 200, &factors)

@@ -18,7 +18,7 @@ func variety(t *testing.T, a *appliance) {
 		t.Fatal(err)
 	}
 	for i, name := range []string{testAccount, "bob"} {
-		person := fsm.Actor{Kind: fsm.ByAccount, Name: name}
+		person := fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed()
 		cert := clientCertificate(t, "Person "+name, nil)
 		for _, cmd := range []fsm.Command{
 			&fsm.AddPasskey{Name: name, Passkey: fsm.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
@@ -33,7 +33,7 @@ func variety(t *testing.T, a *appliance) {
 		}
 	}
 	lock := &fsm.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
-	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -165,7 +165,7 @@ func TestEnteringNodes(t *testing.T) {
 	}
 	self := a.State().Nodes["node1"]
 	self.Name, self.Identity, self.Key, self.Serial, self.PeerAddress = "node2", der, fsm.KeyHash(pic), "other", "127.0.0.1:1"
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AdmitNode{Invite: hash, Node: self}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &fsm.AdmitNode{Invite: hash, Node: self}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 	r := b.get("/cluster")

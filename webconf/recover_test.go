@@ -46,7 +46,7 @@ func TestLostMajority(t *testing.T) {
 	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node1", "module softhsm on node2", "Connected, active")
 	gone.Node().Close()
 	eventually(t, "the majority is lost", func() bool {
-		r, err := a.Recovery.Remains(root)
+		r, err := a.Recovery.Remains(root.Actor)
 		return err == nil && r.Obstacle == ""
 	})
 	const sentence = "FORCE NODE1 TO RULE WITHOUT NODE2"

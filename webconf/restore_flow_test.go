@@ -54,7 +54,7 @@ func (a *appliance) giveShares(t *testing.T) {
 	t.Helper()
 	eventually(t, "the custodians have set their code", func() bool {
 		for _, name := range []string{"anna", "bert"} {
-			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name},
+			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(),
 				custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
 				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
 			}
@@ -140,7 +140,7 @@ func (a *appliance) rests(t *testing.T, done int) {
 		}
 	}()
 	eventually(t, fmt.Sprint(done, " slots are restored"), func() bool {
-		v, _ = a.Node().RestoreFlow().View(t.Context(), root)
+		v, _ = a.Node().RestoreFlow().View(t.Context(), root.Actor)
 		return v.Count(restoreflow.Done) == done && v.Count(restoreflow.Working) == 0
 	})
 }
@@ -215,7 +215,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		v.open(paths.Checklist)
 		n.rests(t, 7)
 		a.loggedIn(t).post(paths.On(name, base.RestoreFlowPath), "others", "yes", "include", "node1").wants(t, http.StatusSeeOther)
-		if flow, err := n.Node().RestoreFlow().View(t.Context(), root); err != nil || flow.Leads {
+		if flow, err := n.Node().RestoreFlow().View(t.Context(), root.Actor); err != nil || flow.Leads {
 			t.Errorf("a forwarded form has decided who gets the codes of %s: %v", name, err)
 		}
 

@@ -77,7 +77,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	}
 
 	look(2)
-	shown, err := a.Backups.NewCode(root, false)
+	shown, err := a.Backups.NewCode(root.Actor, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,7 +229,8 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a, file, code := backedUp(t)
-	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}, bytes.NewReader(file), int64(len(file)), []byte(code), nil)
+	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed(), bytes.NewReader(file), int64(len(file)),
+		[]byte(code), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -101,7 +101,7 @@ func (v *countedVisit) awaitFlow(a *appliance, nodes, done int) {
 	}()
 
 	eventually(v.t, fmt.Sprint(done, " slots are restored on ", nodes, " nodes"), func() bool {
-		flow, _ = a.Node().RestoreFlow().Overview(v.t.Context(), root)
+		flow, _ = a.Node().RestoreFlow().Overview(v.t.Context(), root.Actor)
 		all := restoreflow.View{Steps: flow.AllSteps()}
 		return all.Count(restoreflow.Done) == nodes*done && all.Count(restoreflow.Working) == 0
 	})
@@ -160,7 +160,7 @@ func TestAllNodesInOneFlowInABrowser(t *testing.T) {
 	eventually(t, "the keys have their protections", func() bool { return protections(a.State()) == protections(lost) })
 	for _, n := range nodes {
 		eventually(t, n.Name()+" has forgotten the codes", func() bool {
-			flow, err := n.Node().RestoreFlow().View(t.Context(), root)
+			flow, err := n.Node().RestoreFlow().View(t.Context(), root.Actor)
 			return err == nil && flow.Until.IsZero()
 		})
 		for _, label := range fourSlots {

@@ -31,7 +31,7 @@ func TestNewRecoveryCodeIsReviewedOnce(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	first, err := a.Backups.NewCode(root, false)
+	first, err := a.Backups.NewCode(root.Actor, false)
 	succeeds(t, err)
 	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, first))
 

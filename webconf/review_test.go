@@ -86,7 +86,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 		if c.ReadForm("try", "code").Secret("code") != testCode {
 			t.Error("the form has lost its code")
 		}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, c.Actor); err != nil {
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, c.Caller()); err != nil {
 			return err
 		}
 		return c.Done("/slots", "It is isolated.")
@@ -239,7 +239,7 @@ func TestGate(t *testing.T) {
 	gate := review.Gate{Node: a.Name(), Peers: a.Peers, Log: a.Member}
 	outdated := a.State()
 	a.slot(t, "CA", fsm.Generated)
-	err := outdated.Review(gate.Guard(t.Context()), &fsm.SetIsolation{Slot: "CA", Isolated: true}, root)
+	err := outdated.Review(t.Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, gate.Guard(root))
 	if _, stopped := review.Of(err); !stopped {
 		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
 	}

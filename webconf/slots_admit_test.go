@@ -20,7 +20,7 @@ func TestLetTokenTakePart(t *testing.T) {
 	carl := one.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
 	sofie := one.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
 	eventually(t, "node2 knows carl", func() bool { _, known := two.State().Accounts["carl"]; return known })
-	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"},
+	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(),
 		slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(testCode)}); err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func TestMarkingFormStoresTheDomainKey(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	shown, err := a.Backups.NewCode(root, true)
+	shown, err := a.Backups.NewCode(root.Actor, true)
 	succeeds(t, err)
 	code := string(shown)
 	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, []byte(code)))

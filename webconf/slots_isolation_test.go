@@ -115,7 +115,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
 	built := finish(a.Sync.Build(ctx, root, hiddenSlot, []string{"node2"}, key))
-	code, err := a.Backups.NewCode(root, false)
+	code, err := a.Backups.NewCode(root.Actor, false)
 	must(err)
 	must(a.Backups.ConfirmCode(ctx, root, bytes.Clone(code)))
 	_, file, err := a.Backups.Download(ctx, root)
@@ -137,7 +137,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	apply(&fsm.SetIsolation{Slot: goneSlot, Isolated: true})
 	_, err = a.Slots.Remove(ctx, root, goneSlot, true)
 	must(err)
-	request := httperr.Approval(a.Keys.Destroy(ctx, fsm.Actor{Kind: fsm.ByAccount, Name: "ida"}, hiddenSlot, key, "zyxkey", "zyxwish"))
+	request := httperr.Approval(a.Keys.Destroy(ctx, fsm.Actor{Kind: fsm.ByAccount, Name: "ida"}.Unreviewed(), hiddenSlot, key, "zyxkey", "zyxwish"))
 	w.people["ivo"].get("/approvals/"+request).wants(t, http.StatusOK, "1 approval by the own officers of slot "+hiddenSlot)
 
 	pack := packageID(t, a, built.Result)
@@ -279,7 +279,7 @@ func TestIsolatedSlot(t *testing.T) {
 	w := newTwoTeams(t)
 	a := w.nodes[0]
 	token := func(name string, roles ...fsm.RoleGrant) string {
-		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name},
+		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(),
 			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
 		if err != nil {
 			t.Fatal(err)

@@ -44,13 +44,13 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 		must(a.Cluster.Apply(ctx, &fsm.PutApp{App: app}, root))
 	}
 
-	code, err := a.Backups.NewCode(root, false)
+	code, err := a.Backups.NewCode(root.Actor, false)
 	must(code, err)
 	must(nil, a.Backups.ConfirmCode(ctx, root, code))
 	must(a.Cluster.Apply(ctx, &fsm.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
 
 	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})} {
-		_, token, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}, authn.TokenRequest{Name: "t"}, time.Now())
+		_, token, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(), authn.TokenRequest{Name: "t"}, time.Now())
 		must(token, err)
 		check := func(r reply, revealing string) {
 			t.Helper()

@@ -50,7 +50,7 @@ const (
 	remove = http.MethodDelete
 )
 
-var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 // An appliance is one node with its console, on a SoftHSM of its own.
 type appliance struct {

@@ -44,17 +44,17 @@ func putApplication(c *call, q api.PutApplicationRequest) (fsm.App, error) {
 	if q.Version != 0 || q.OnlyNew {
 		replaces = &q.Version
 	}
-	err := c.m.Apps.Put(c.ctx, c.actor, app, replaces)
+	err := c.m.Apps.Put(c.ctx, c.caller(), app, replaces)
 	return c.m.State().Apps[app.Name], err
 }
 
 func removeApplication(c *call, q api.ApplicationRef) (api.None, error) {
-	return api.None{}, c.m.Apps.Remove(c.ctx, c.actor, q.Application)
+	return api.None{}, c.m.Apps.Remove(c.ctx, c.caller(), q.Application)
 }
 
 func restartApplication(c *call, q api.ApplicationRef) (acts.RestartResult, error) {
 	c.extendDeadline(httpserve.RestartTimeout)
-	r, err := c.m.Apps.Restart(c.ctx, c.actor, q.Application)
+	r, err := c.m.Apps.Restart(c.ctx, c.caller(), q.Application)
 	if r.Detail != "" { // it was tried, and the result has the reason for any failure
 		return r, nil
 	}

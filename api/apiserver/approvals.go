@@ -32,7 +32,7 @@ func getApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
 }
 
 func withdrawApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
-	if err := c.m.Approvals.Withdraw(c.ctx, c.actor, q.ID); err != nil {
+	if err := c.m.Approvals.Withdraw(c.ctx, c.caller(), q.ID); err != nil {
 		return approvals.View{}, err
 	}
 	return getApproval(c, q)
@@ -45,12 +45,12 @@ func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
 func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
 	policy := &fsm.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
 	setIfGiven(&policy.Signed, q.Signed)
-	if err := c.m.Approvals.PutPolicy(c.ctx, c.actor, policy); err != nil {
+	if err := c.m.Approvals.PutPolicy(c.ctx, c.caller(), policy); err != nil {
 		return nil, err
 	}
 	return c.m.Approvals.Policies(), nil
 }
 
 func removePolicy(c *call, q api.PolicyRef) (api.None, error) {
-	return api.None{}, c.m.Approvals.RemovePolicy(c.ctx, c.actor, q.Act, nil)
+	return api.None{}, c.m.Approvals.RemovePolicy(c.ctx, c.caller(), q.Act, nil)
 }

@@ -88,13 +88,13 @@ func getAuditStatus(c *call, _ api.None) (audit.AuditStatus, error) {
 }
 
 func exportAudit(c *call, q api.ExportAuditRequest) error {
-	return auditlog.Export(c.http, c.cfg.Log, c.m, c.actor, q.Since, q.Until)
+	return auditlog.Export(c.http, c.cfg.Log, c.m, c.caller(), q.Since, q.Until)
 }
 
 func importAuditFile(c *call, q api.AuditFile) (audit.File, error) {
-	return c.m.Archive.Import(c.ctx, c.actor, q.File)
+	return c.m.Archive.Import(c.ctx, c.caller(), q.File)
 }
 
 func acceptAuditGap(c *call, q api.AcceptAuditGapRequest) (api.None, error) {
-	return api.None{}, c.m.Archive.AcceptGap(c.ctx, c.actor, q.Last)
+	return api.None{}, c.m.Archive.AcceptGap(c.ctx, c.caller(), q.Last)
 }

@@ -53,13 +53,13 @@ func getRecoverySheet(c *call, _ api.None) (sheet.Sheet, error) {
 
 func createBackup(c *call, _ api.None) (backups.NodeView, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
-	m, err := c.m.Backups.Run(c.ctx, c.actor)
+	m, err := c.m.Backups.Run(c.ctx, c.caller())
 	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created, LeftOut: m.LeftOut}, err
 }
 
 func downloadBackup(c *call, _ api.None) error {
 	c.extendDeadline(httpserve.TransferTimeout)
-	m, f, err := c.m.Backups.Download(c.ctx, c.actor)
+	m, f, err := c.m.Backups.Download(c.ctx, c.caller())
 	if err != nil {
 		return err
 	}
@@ -103,21 +103,21 @@ func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]catalog.Key
 }
 
 func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &fsm.SetBackupPlan{Every: q.Every, At: q.At}, c.actor)
+	_, err := c.m.Cluster.Apply(c.ctx, &fsm.SetBackupPlan{Every: q.Every, At: q.At}, c.caller())
 	return c.backupStatus(err)
 }
 
 func testDestinations(c *call, q api.TestDestinationsRequest) ([]backups.Trial, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
-	return c.m.Backups.Test(c.ctx, c.actor, q.Target)
+	return c.m.Backups.Test(c.ctx, c.caller(), q.Target)
 }
 
 func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.RecoveryCode, error) {
 	if q.Replace {
-		change.ShowSteps(c.ctx, c.situation().BackupChange())
+		change.ShowSteps(c.caller(), c.situation().BackupChange())
 	}
 	if q.Replace || c.m.State().Backup.Code.Digest() == "" {
-		if err := c.m.Backups.ReviewNewCode(c.ctx, c.actor); err != nil {
+		if err := c.m.Backups.ReviewNewCode(c.ctx, c.caller()); err != nil {
 			return api.RecoveryCode{}, err
 		}
 	}
@@ -135,9 +135,9 @@ func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.Vie
 		return c.backupStatus(nil)
 	}
 	if q.Again {
-		return c.backupStatus(c.m.Backups.ConfirmCurrentCode(c.ctx, c.actor, []byte(q.Code)))
+		return c.backupStatus(c.m.Backups.ConfirmCurrentCode(c.ctx, c.caller(), []byte(q.Code)))
 	}
-	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.actor, []byte(q.Code)))
+	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.caller(), []byte(q.Code)))
 }
 
 func getBackupChange(c *call, _ api.None) (change.Plan, error) {
@@ -147,7 +147,7 @@ func getBackupChange(c *call, _ api.None) (change.Plan, error) {
 func continueBackupChange(c *call, codes change.Codes) (change.Plan, error) {
 	defer codes.Clear()
 	c.extendDeadline(httpserve.TransferTimeout)
-	cards, err := change.Continue(c.ctx, c.m.State(), c.m.Domains, c.m.Backups, c.actor, codes)
+	cards, err := change.Continue(c.ctx, c.m.State(), c.m.Domains, c.m.Backups, c.caller(), codes)
 	if err != nil {
 		return change.Plan{}, err
 	}

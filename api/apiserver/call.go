@@ -22,6 +22,7 @@ import (
 type call struct {
 	ctx   context.Context
 	actor fsm.Actor
+	asked fsm.Caller // what the request asks for, without the actor: see caller
 	cfg   *Config
 	http  echo.Context
 
@@ -32,6 +33,9 @@ type call struct {
 	fromPage bool // the body is a form of WebConf, not the operation's
 	dryRun   bool // the response is a review
 }
+
+// caller returns the actor with what the request asks for.
+func (c *call) caller() fsm.Caller { return c.asked.As(c.actor) }
 
 // authorize checks a permission. A handler calls it if the path does not name the slot that a request is about.
 func (c *call) authorize(p fsm.Permission, slot string) error {

@@ -28,15 +28,15 @@ func createCardRequest(c *call, q api.CardHolder) (backups.CardRequest, error) {
 }
 
 func addCard(c *call, q api.CardAnswer) (backups.View, error) {
-	_, err := c.m.Backups.AddCard(c.ctx, c.actor, []byte(q.Answer))
+	_, err := c.m.Backups.AddCard(c.ctx, c.caller(), []byte(q.Answer))
 	return c.backupStatus(err)
 }
 
 func useCards(c *call, q api.UseCardsRequest) (backups.View, error) {
 	s := c.m.State()
-	change.ShowSteps(c.ctx, c.situation().BackupChange())
-	change.ShowChoice(c.ctx, s, c.cfg.Situation.Backups(s).Cards, q.Need, q.Cards)
-	return c.backupStatus(c.m.Backups.Protect(c.ctx, c.actor, q.Need, q.Cards))
+	change.ShowSteps(c.caller(), c.situation().BackupChange())
+	change.ShowChoice(c.caller(), s, c.cfg.Situation.Backups(s).Cards, q.Need, q.Cards)
+	return c.backupStatus(c.m.Backups.Protect(c.ctx, c.caller(), q.Need, q.Cards))
 }
 
 func createCardCopyRequest(c *call, q api.CardCopy) (backups.CardRequest, error) {
@@ -51,11 +51,11 @@ func createCardCopyRequest(c *call, q api.CardCopy) (backups.CardRequest, error)
 	}
 
 	c.extendDeadline(httpserve.TransferTimeout)
-	return c.m.Backups.AskCopy(c.ctx, c.actor, original, spare, q.Locks...)
+	return c.m.Backups.AskCopy(c.ctx, c.caller(), original, spare, q.Locks...)
 }
 
 func copyCard(c *call, q api.CardAnswer) (backups.View, error) {
-	_, err := c.m.Backups.CopyCard(c.ctx, c.actor, []byte(q.Answer))
+	_, err := c.m.Backups.CopyCard(c.ctx, c.caller(), []byte(q.Answer))
 	return c.backupStatus(err)
 }
 
@@ -71,7 +71,7 @@ func downloadSpareFile(c *call, q api.SpareCardRef) error {
 func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &fsm.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.actor)
+		_, err = c.m.Cluster.Apply(c.ctx, &fsm.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.caller())
 	}
 	return c.backupStatus(err)
 }
@@ -79,7 +79,7 @@ func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 func removeCard(c *call, q api.RemoveCardRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &fsm.RemoveBackupCard{Point: card.Point}, c.actor)
+		_, err = c.m.Cluster.Apply(c.ctx, &fsm.RemoveBackupCard{Point: card.Point}, c.caller())
 	}
 	return c.backupStatus(err)
 }

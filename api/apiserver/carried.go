@@ -15,7 +15,7 @@ func listCarriedBackups(c *call, p api.Page) ([]catalog.Carried, error) {
 
 func addCarriedBackup(c *call, q api.AddCarriedBackupRequest) (catalog.Carried, error) {
 	sha256 := strings.ToLower(q.SHA256)
-	if err := c.m.Backups.Carry(c.ctx, c.actor, sha256, q.File, q.Place); err != nil {
+	if err := c.m.Backups.Carry(c.ctx, c.caller(), sha256, q.File, q.Place); err != nil {
 		return catalog.Carried{}, err
 	}
 
@@ -28,5 +28,5 @@ func addCarriedBackup(c *call, q api.AddCarriedBackupRequest) (catalog.Carried, 
 }
 
 func removeCarriedBackup(c *call, q api.RemoveCarriedBackupRequest) (api.None, error) {
-	return api.None{}, c.m.Backups.ForgetCarried(c.ctx, c.actor, strings.ToLower(q.SHA256), q.Place)
+	return api.None{}, c.m.Backups.ForgetCarried(c.ctx, c.caller(), strings.ToLower(q.SHA256), q.Place)
 }

@@ -61,7 +61,7 @@ func createCertificate(c *call, q api.CertificateOrder) (issuing.Certified, erro
 	if err != nil {
 		return issuing.Certified{}, err
 	}
-	plan, err := c.m.Issuing.Certify(c.ctx, c.actor, q.Slot, fp, order)
+	plan, err := c.m.Issuing.Certify(c.ctx, c.caller(), q.Slot, fp, order)
 	if err != nil {
 		return issuing.Certified{}, err
 	}
@@ -74,7 +74,7 @@ func previewCertificate(c *call, q api.CertificateOrder) (issuing.Plan, error) {
 	if err != nil {
 		return issuing.Plan{}, err
 	}
-	return c.m.Issuing.Preview(c.ctx, c.actor, q.Slot, fp, order)
+	return c.m.Issuing.Preview(c.ctx, c.caller(), q.Slot, fp, order)
 }
 
 func createCSR(c *call, q api.CertificateOrder) (api.CreateCSRResponse, error) {
@@ -82,7 +82,7 @@ func createCSR(c *call, q api.CertificateOrder) (api.CreateCSRResponse, error) {
 	if err != nil {
 		return api.CreateCSRResponse{}, err
 	}
-	der, err := c.m.Issuing.Request(c.ctx, c.actor, q.Slot, fp, order.Wanted)
+	der, err := c.m.Issuing.Request(c.ctx, c.caller(), q.Slot, fp, order.Wanted)
 	return api.CreateCSRResponse{Request: certs.RequestPEM(der)}, err
 }
 
@@ -91,7 +91,7 @@ func signCSR(c *call, q api.SignCSRRequest) (issuing.Signed, error) {
 	if err != nil {
 		return issuing.Signed{}, err
 	}
-	return c.m.Issuing.SignRequest(c.ctx, c.actor, q.Slot, fp, signing)
+	return c.m.Issuing.SignRequest(c.ctx, c.caller(), q.Slot, fp, signing)
 }
 
 func previewCSR(c *call, q api.SignCSRRequest) (issuing.Plan, error) {
@@ -99,12 +99,12 @@ func previewCSR(c *call, q api.SignCSRRequest) (issuing.Plan, error) {
 	if err != nil {
 		return issuing.Plan{}, err
 	}
-	return c.m.Issuing.PreviewSigning(c.ctx, c.actor, q.Slot, fp, signing)
+	return c.m.Issuing.PreviewSigning(c.ctx, c.caller(), q.Slot, fp, signing)
 }
 
 func importCertificate(c *call, q api.ImportCertificateRequest) (issuing.Status, error) {
 	s, err := c.replaceCertificate(q.KeyRef, func(fp string) error {
-		return c.m.Issuing.ImportWith(c.ctx, c.actor, q.Slot, fp, q.File, q.Consent)
+		return c.m.Issuing.ImportWith(c.ctx, c.caller(), q.Slot, fp, q.File, q.Consent)
 	})
 	if err == nil {
 		s.LeftOut = issuing.LeftOut(q.File, s.ChainPEM())
@@ -114,13 +114,13 @@ func importCertificate(c *call, q api.ImportCertificateRequest) (issuing.Status,
 
 func putCertificateBack(c *call, q api.PutCertificateBackRequest) (issuing.Status, error) {
 	return c.replaceCertificate(q.KeyRef, func(fp string) error {
-		return c.m.Issuing.PutBack(c.ctx, c.actor, q.Slot, fp, q.SHA256, q.Consent)
+		return c.m.Issuing.PutBack(c.ctx, c.caller(), q.Slot, fp, q.SHA256, q.Consent)
 	})
 }
 
 func writeCertificate(c *call, q api.WriteCertificateRequest) (issuing.Status, error) {
 	return c.replaceCertificate(q.KeyRef, func(fp string) error {
-		return c.m.Issuing.WriteCertificate(c.ctx, c.actor, q.Slot, fp, q.ManagementKey)
+		return c.m.Issuing.WriteCertificate(c.ctx, c.caller(), q.Slot, fp, q.ManagementKey)
 	})
 }
 

@@ -39,7 +39,7 @@ func inviteNode(c *call, q api.InviteNodeRequest) (api.Invitation, error) {
 	if q.Hours*3600 < 1 {
 		return api.Invitation{}, httperr.Invalid("an invitation must be valid for at least a second")
 	}
-	return invitation(c.m.Invite(c.ctx, c.actor, q.Node, time.Duration(q.Hours*float64(time.Hour))))
+	return invitation(c.m.Invite(c.ctx, c.caller(), q.Node, time.Duration(q.Hours*float64(time.Hour))))
 }
 
 // invitation returns an invitation even if it still needs approval, because its code is shown only once.
@@ -55,7 +55,7 @@ func setVote(c *call, q api.SetVoteRequest) (api.None, error) {
 	if q.May == nil {
 		return api.None{}, httperr.Invalid("enter whether the node may vote")
 	}
-	return api.None{}, c.m.SetVote(c.ctx, c.actor, q.Node, *q.May)
+	return api.None{}, c.m.SetVote(c.ctx, c.caller(), q.Node, *q.May)
 }
 
 func compareNodes(c *call, _ api.None) (a node.Agreement, err error) {
@@ -65,10 +65,10 @@ func compareNodes(c *call, _ api.None) (a node.Agreement, err error) {
 	return a, err
 }
 
-func rejoinCluster(c *call, _ api.None) (node.Rejoined, error) { return c.m.Rejoin(c.ctx, c.actor) }
+func rejoinCluster(c *call, _ api.None) (node.Rejoined, error) { return c.m.Rejoin(c.ctx, c.caller()) }
 
 func locateNode(c *call, q api.LocateNodeRequest) (api.None, error) {
-	return api.None{}, c.m.Peers.Locate(c.ctx, c.actor, q.Node, q.Address)
+	return api.None{}, c.m.Peers.Locate(c.ctx, c.caller(), q.Node, q.Address)
 }
 
 func getNodeLosses(c *call, q api.NodeRef) (api.NodeLosses, error) {
@@ -78,13 +78,13 @@ func getNodeLosses(c *call, q api.NodeRef) (api.NodeLosses, error) {
 
 func removeNode(c *call, q api.RemoveNodeRequest) (api.None, error) {
 	if q.Stolen {
-		return api.None{}, c.m.DeclareStolen(c.ctx, c.actor, q.Node)
+		return api.None{}, c.m.DeclareStolen(c.ctx, c.caller(), q.Node)
 	}
-	return api.None{}, c.m.Remove(c.ctx, c.actor, q.Node, q.GiveUp)
+	return api.None{}, c.m.Remove(c.ctx, c.caller(), q.Node, q.GiveUp)
 }
 
 func replaceNode(c *call, q api.ReplaceNodeRequest) (api.Invitation, error) {
-	return invitation(c.m.Replace(c.ctx, c.actor, q.Node, q.GiveUp, api.ReplacementTime))
+	return invitation(c.m.Replace(c.ctx, c.caller(), q.Node, q.GiveUp, api.ReplacementTime))
 }
 
 func getTheft(c *call, q api.NodeRef) (coverage.Theft, error) { return c.m.Theft(q.Node) }
@@ -92,7 +92,7 @@ func getTheft(c *call, q api.NodeRef) (coverage.Theft, error) { return c.m.Theft
 func listThefts(c *call, _ api.None) ([]coverage.Theft, error) { return c.m.Thefts(), nil }
 
 func settleTheft(c *call, q api.SettleTheftRequest) (api.None, error) {
-	return api.None{}, c.m.SettleStolen(c.ctx, c.actor, q.Record, q.Key)
+	return api.None{}, c.m.SettleStolen(c.ctx, c.caller(), q.Record, q.Key)
 }
 
 func getRemains(c *call, _ api.None) (recovery.Remains, error) { return c.m.Recovery.Remains(c.actor) }
@@ -107,9 +107,9 @@ func leaveCluster(c *call, _ api.None) (api.None, error) {
 		return api.None{}, c.notMember
 	}
 	if c.m.Removed().IsZero() && len(c.m.State().Nodes) == 1 {
-		return api.None{}, c.m.Dissolve(c.ctx, c.actor)
+		return api.None{}, c.m.Dissolve(c.ctx, c.caller())
 	}
-	return api.None{}, c.m.LeaveAs(c.ctx, c.actor)
+	return api.None{}, c.m.LeaveAs(c.ctx, c.caller())
 }
 
 func stayInCluster(c *call, _ api.None) (api.None, error) {

@@ -31,7 +31,7 @@ func codeRoutes() []route {
 }
 
 func activateSlot(c *call, q api.CodeRequest) (slots.View, error) {
-	return c.slotAfter(q.Slot, c.m.Slots.Activate(c.ctx, c.actor, q.Slot, q.Code))
+	return c.slotAfter(q.Slot, c.m.Slots.Activate(c.ctx, c.caller(), q.Slot, q.Code))
 }
 
 var errPassphraseOnNetwork = httperr.New(http.StatusForbidden, api.NotOnNetwork,
@@ -53,7 +53,7 @@ func activateSlots(c *call, q api.ActivateSlotsRequest) (api.StartedJob, error) 
 		}
 		a.Codes = append(a.Codes, custody.CodeFor(code))
 	}
-	return c.started(c.m.Custody.Activate(c.ctx, c.actor, a))
+	return c.started(c.m.Custody.Activate(c.ctx, c.caller(), a))
 }
 
 func getUnsavedKeys(c *call, q api.SlotRef) (backups.Unsaved, error) {
@@ -67,33 +67,33 @@ func deactivateSlot(c *call, q api.DeactivateSlotRequest) (api.DeactivateSlotRes
 	if q.Backup {
 		c.extendDeadline(httpserve.TransferTimeout)
 	}
-	unsaved, err := c.m.Deactivate(c.ctx, c.actor, q.Slot, q.Backup)
+	unsaved, err := c.m.Deactivate(c.ctx, c.caller(), q.Slot, q.Backup)
 	v, err := c.slotAfter(q.Slot, err)
 	return api.DeactivateSlotResponse{View: v, Unsaved: unsaved}, err
 }
 
 func changeCode(c *call, q api.ChangeCodeRequest) (slots.View, error) {
-	return c.slotAfter(q.Slot, c.m.Slots.ChangeCode(c.ctx, c.actor, q.Slot, q.Old, q.New))
+	return c.slotAfter(q.Slot, c.m.Slots.ChangeCode(c.ctx, c.caller(), q.Slot, q.Old, q.New))
 }
 
 func setMode(c *call, q api.SetModeRequest) (slots.View, error) {
-	return c.slotAfter(q.Slot, c.m.Slots.SetMode(c.ctx, c.actor, q.Slot, q.Mode, q.Old, q.New))
+	return c.slotAfter(q.Slot, c.m.Slots.SetMode(c.ctx, c.caller(), q.Slot, q.Mode, q.Old, q.New))
 }
 
 func rotateCode(c *call, q api.SlotRef) (slots.View, error) {
-	return c.slotAfter(q.Slot, c.m.Slots.Rotate(c.ctx, c.actor, q.Slot))
+	return c.slotAfter(q.Slot, c.m.Slots.Rotate(c.ctx, c.caller(), q.Slot))
 }
 
 func tryCode(c *call, q api.TryCodeRequest) (slots.View, error) {
 	if q.Again {
-		return c.slotAfter(q.Slot, c.m.Slots.RetryCode(c.ctx, c.actor, q.Slot))
+		return c.slotAfter(q.Slot, c.m.Slots.RetryCode(c.ctx, c.caller(), q.Slot))
 	}
-	return c.slotAfter(q.Slot, c.m.Slots.TryCode(c.ctx, c.actor, q.Slot))
+	return c.slotAfter(q.Slot, c.m.Slots.TryCode(c.ctx, c.caller(), q.Slot))
 }
 
 // setRotation does not return the slot, which may have no token on this node.
 func setRotation(c *call, q api.SetRotationRequest) (api.SetRotationResponse, error) {
-	return api.SetRotationResponse{Slot: q.Slot, RotateEvery: q.Days}, c.m.Slots.SetRotation(c.ctx, c.actor, q.Slot, q.Days)
+	return api.SetRotationResponse{Slot: q.Slot, RotateEvery: q.Days}, c.m.Slots.SetRotation(c.ctx, c.caller(), q.Slot, q.Days)
 }
 
 func listForecasts(c *call, q api.ListForecastsRequest) ([]coverage.Forecast, error) {

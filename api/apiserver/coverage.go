@@ -99,14 +99,14 @@ func waitForKeys(c *call, q api.WaitForKeysRequest) (r api.Either[coverage.Readi
 }
 
 func acceptKey(c *call, q api.AcceptKeyRequest) (*coverage.KeyCoverage, error) {
-	return c.decideKey(q.KeyRef, func(fp string) error { return c.m.Keys.Accept(c.ctx, c.actor, q.Slot, fp, q.Reason) })
+	return c.decideKey(q.KeyRef, func(fp string) error { return c.m.Keys.Accept(c.ctx, c.caller(), q.Slot, fp, q.Reason) })
 }
 
 func setKeyPurpose(c *call, q api.SetKeyPurposeRequest) (api.SetKeyPurposeResponse, error) {
 	fp, err := c.findKey(q.KeyRef)
 	before := c.m.State()
 	if err == nil {
-		err = c.m.Keys.SetPurpose(c.ctx, c.actor, q.Slot, fp, q.Use)
+		err = c.m.Keys.SetPurpose(c.ctx, c.caller(), q.Slot, fp, q.Use)
 	}
 	if err != nil {
 		return api.SetKeyPurposeResponse{}, err
@@ -118,7 +118,7 @@ func setKeyPurpose(c *call, q api.SetKeyPurposeRequest) (api.SetKeyPurposeRespon
 }
 
 func reportKeyAgain(c *call, q api.KeyRef) (*coverage.KeyCoverage, error) {
-	return c.decideKey(q, func(fp string) error { return c.m.Keys.ReportAgain(c.ctx, c.actor, q.Slot, fp) })
+	return c.decideKey(q, func(fp string) error { return c.m.Keys.ReportAgain(c.ctx, c.caller(), q.Slot, fp) })
 }
 
 // decideKey records a decision about a key. It returns the key's coverage afterwards, or nil if the key is gone by then.

@@ -41,19 +41,19 @@ func getCRL(c *call, q api.KeyRef) (issuing.CRLStatus, error) {
 }
 
 func setCRL(c *call, q api.SetCRLRequest) (issuing.CRLStatus, error) {
-	return c.changeCRL(q.KeyRef, func(fp string) error { return c.m.CRLs.Change(c.ctx, c.actor, q.Slot, fp, q.CRLChange) })
+	return c.changeCRL(q.KeyRef, func(fp string) error { return c.m.CRLs.Change(c.ctx, c.caller(), q.Slot, fp, q.CRLChange) })
 }
 
 func confirmCRL(c *call, q api.KeyRef) (issuing.CRLStatus, error) {
-	return c.changeCRL(q, func(fp string) error { return c.m.CRLs.Confirm(c.ctx, c.actor, q.Slot, fp) })
+	return c.changeCRL(q, func(fp string) error { return c.m.CRLs.Confirm(c.ctx, c.caller(), q.Slot, fp) })
 }
 
 func revokeCertificate(c *call, q api.RevokeCertificateRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) (err error) {
 		if q.Sign {
-			r.Review, r.Number, err = c.m.CRLs.RevokeAndSign(c.ctx, c.actor, q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
+			r.Review, r.Number, err = c.m.CRLs.RevokeAndSign(c.ctx, c.caller(), q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
 		} else {
-			r.Review, err = c.m.CRLs.Revoke(c.ctx, c.actor, q.Slot, fp, q.Revoking)
+			r.Review, err = c.m.CRLs.Revoke(c.ctx, c.caller(), q.Slot, fp, q.Revoking)
 		}
 		return err
 	})
@@ -62,7 +62,7 @@ func revokeCertificate(c *call, q api.RevokeCertificateRequest) (r api.CRLResult
 
 func signCRL(c *call, q api.SignCRLRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) error {
-		plan, err := c.m.CRLs.Sign(c.ctx, c.actor, q.Slot, fp, q.Planned)
+		plan, err := c.m.CRLs.Sign(c.ctx, c.caller(), q.Slot, fp, q.Planned)
 		r.Review = plan.Review
 		r.Number = plan.Number
 		return err
@@ -72,7 +72,7 @@ func signCRL(c *call, q api.SignCRLRequest) (r api.CRLResult, err error) {
 
 func importCRL(c *call, q api.ImportCRLRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) (err error) {
-		r.Review, err = c.m.CRLs.ImportAll(c.ctx, c.actor, q.Slot, fp, q.Importing)
+		r.Review, err = c.m.CRLs.ImportAll(c.ctx, c.caller(), q.Slot, fp, q.Importing)
 		return err
 	})
 	return r, err

@@ -34,12 +34,12 @@ func createCustodianCardRequest(c *call, q api.CustodianPassword) (backups.CardR
 	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return backups.CardRequest{}, err
 	}
-	return cardRequest(c.m.Custody.Cards.Register(c.ctx, fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}, q.Passphrase))
+	return cardRequest(c.m.Custody.Cards.Register(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), q.Passphrase))
 }
 
 // addCustodianCard acts as the account, whose password was proved for the request that is answered.
 func addCustodianCard(c *call, q api.AddCustodianCardRequest) (api.AddCustodianCardResponse, error) {
-	added, err := c.m.Custody.Cards.Add(c.ctx, fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}, []byte(q.Answer))
+	added, err := c.m.Custody.Cards.Add(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), []byte(q.Answer))
 	r := api.AddCustodianCardResponse{Card: added.Card}
 	if err != nil || added.Next == nil {
 		return r, err
@@ -52,7 +52,7 @@ func addCustodianCard(c *call, q api.AddCustodianCardRequest) (api.AddCustodianC
 func removeCustodianCard(c *call, q api.CardRef) (custody.Card, error) {
 	k, err := custody.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		err = c.m.Custody.Cards.Remove(c.ctx, c.actor, k.Point)
+		err = c.m.Custody.Cards.Remove(c.ctx, c.caller(), k.Point)
 	}
 	return custody.KnownCard(c.m.State(), k.Point), err
 }
@@ -66,10 +66,10 @@ func createHandOverRequest(c *call, q api.HandOverRequest) (backups.CardRequest,
 }
 
 func handOverCard(c *call, q api.CardAnswer) (custody.Card, error) {
-	point, err := c.m.Custody.Cards.HandOver(c.ctx, c.actor, []byte(q.Answer))
+	point, err := c.m.Custody.Cards.HandOver(c.ctx, c.caller(), []byte(q.Answer))
 	return custody.KnownCard(c.m.State(), point), err
 }
 
 func createShareRequest(c *call, q api.ShareRequest) (backups.CardRequest, error) {
-	return cardRequest(c.m.Custody.AskCard(c.ctx, c.actor, custody.Activation{As: q.Account, Nodes: q.Nodes, Requests: q.Requests}))
+	return cardRequest(c.m.Custody.AskCard(c.ctx, c.caller(), custody.Activation{As: q.Account, Nodes: q.Nodes, Requests: q.Requests}))
 }

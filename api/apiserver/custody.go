@@ -68,22 +68,22 @@ func setCustody(c *call, q api.SetCustodyRequest) (api.Custody, error) {
 		n.Cards = *q.Cards
 	}
 	if q.Replace {
-		request, err := c.m.Custody.Replace(c.ctx, c.actor, n)
+		request, err := c.m.Custody.Replace(c.ctx, c.caller(), n)
 		return c.custodyAfter(q.Slot, request, err)
 	}
-	return c.custodyAfter(q.Slot, "", c.m.Custody.Publish(c.ctx, c.actor, n))
+	return c.custodyAfter(q.Slot, "", c.m.Custody.Publish(c.ctx, c.caller(), n))
 }
 
 func prepareCustody(c *call, q api.CodeRequest) (api.Custody, error) {
-	return c.custodyAfter(q.Slot, "", c.m.Slots.Prepare(c.ctx, c.actor, q.Slot, q.Code))
+	return c.custodyAfter(q.Slot, "", c.m.Slots.Prepare(c.ctx, c.caller(), q.Slot, q.Code))
 }
 
 func withdrawCustody(c *call, q api.SlotRef) (api.Custody, error) {
-	return c.custodyAfter(q.Slot, "", c.m.Custody.Withdraw(c.ctx, c.actor, q.Slot))
+	return c.custodyAfter(q.Slot, "", c.m.Custody.Withdraw(c.ctx, c.caller(), q.Slot))
 }
 
 func leaveCustody(c *call, q api.LeaveCustodyRequest) (api.Custody, error) {
-	request, err := c.m.Custody.Leave(c.ctx, c.actor, q.Slot, q.Mode, q.New)
+	request, err := c.m.Custody.Leave(c.ctx, c.caller(), q.Slot, q.Mode, q.New)
 	return c.custodyAfter(q.Slot, request, err)
 }
 
@@ -130,10 +130,10 @@ func setCustodianPassphrase(c *call, q api.SetCustodianPassphraseRequest) (api.S
 	defer clear(q.New)
 	r := api.SetCustodianPassphraseResponse{Account: q.Account}
 	if len(q.Old) > 0 {
-		return r, c.m.Custody.Change(c.ctx, c.actor, q.Account, q.Old, q.New)
+		return r, c.m.Custody.Change(c.ctx, c.caller(), q.Account, q.Old, q.New)
 	}
 	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return r, err
 	}
-	return r, c.m.Custody.SetUp(c.ctx, fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}, q.New, q.Replace)
+	return r, c.m.Custody.SetUp(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), q.New, q.Replace)
 }

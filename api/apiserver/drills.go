@@ -21,7 +21,7 @@ func drillRoutes() []route {
 }
 
 func startDrill(c *call, _ api.BackupForm) (api.StartDrillResponse, error) {
-	job, waits, err := httpserve.StartDrill(c.http, c.m, c.actor)
+	job, waits, err := httpserve.StartDrill(c.http, c.m, c.caller())
 	if err != nil || waits != nil {
 		return api.StartDrillResponse{Waits: waits}, err
 	}
@@ -34,7 +34,7 @@ func findWaitingDrill(c *call, q api.AnswerCardRequest) (restore.Opened, error) 
 }
 
 func answerDrillCard(c *call, drill restore.Opened, q api.AnswerCardRequest) (restore.Opened, error) {
-	return c.m.Restores.GiveDrillCard(c.ctx, c.actor, drill.ID, []byte(q.Answer))
+	return c.m.Restores.GiveDrillCard(c.ctx, c.caller(), drill.ID, []byte(q.Answer))
 }
 
 func getDrill(c *call, q api.DrillRef) (syncpkg.Drill, error) {

@@ -28,7 +28,7 @@ func (r route) dryRun() route {
 		}
 
 		gate.DryRun = true
-		c.ctx = gate.Guard(c.ctx)
+		c.asked = gate.Guard(c.asked)
 		c.dryRun = true
 		return r.serve(c)
 	}}
@@ -44,7 +44,7 @@ func (r route) reviewed() route {
 
 		gate := c.gate()
 		gate.Seen = seen
-		c.ctx = gate.Guard(c.ctx)
+		c.asked = gate.Guard(c.asked)
 
 		err := r.serve(c)
 		if _, stopped := review.Of(err); stopped {

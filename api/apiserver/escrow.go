@@ -32,22 +32,22 @@ func (c *call) escrowStatus(err error) (escrow.View, error) {
 func getEscrow(c *call, _ api.None) (escrow.View, error) { return c.escrowStatus(nil) }
 
 func setEscrowSlot(c *call, q api.SetEscrowSlotRequest) (escrow.View, error) {
-	return c.escrowStatus(c.m.Escrow.UseSlot(c.ctx, c.actor, q.Slot))
+	return c.escrowStatus(c.m.Escrow.UseSlot(c.ctx, c.caller(), q.Slot))
 }
 
 func createMasterKey(c *call, q api.CreateMasterKeyRequest) (escrow.View, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
 	// Once the HSM has begun, the key must be recorded even if the caller goes away.
-	_, err := c.m.Escrow.CreateMaster(context.WithoutCancel(c.ctx), c.actor, escrow.NewMaster(q))
+	_, err := c.m.Escrow.CreateMaster(context.WithoutCancel(c.ctx), c.caller(), escrow.NewMaster(q))
 	return c.escrowStatus(err)
 }
 
 func activateMasterKey(c *call, q api.EscrowKeyRef) (escrow.View, error) {
-	return c.escrowStatus(c.m.Escrow.Activate(c.ctx, c.actor, q.Key))
+	return c.escrowStatus(c.m.Escrow.Activate(c.ctx, c.caller(), q.Key))
 }
 
 func removeMasterKey(c *call, q api.EscrowKeyRef) (escrow.View, error) {
-	return c.escrowStatus(c.m.Escrow.RemoveMaster(c.ctx, c.actor, q.Key))
+	return c.escrowStatus(c.m.Escrow.RemoveMaster(c.ctx, c.caller(), q.Key))
 }
 
 func escrowKey(c *call, q api.KeyRef) (escrow.View, error) {
@@ -55,13 +55,13 @@ func escrowKey(c *call, q api.KeyRef) (escrow.View, error) {
 	if err != nil {
 		return escrow.View{}, err
 	}
-	return c.escrowStatus(c.m.Escrow.Take(c.ctx, c.actor, q.Slot, fingerprint))
+	return c.escrowStatus(c.m.Escrow.Take(c.ctx, c.caller(), q.Slot, fingerprint))
 }
 
 func recoverEscrowedKey(c *call, r escrow.Recovery) (api.StartedJob, error) {
-	return c.started(c.m.Escrow.Recover(c.ctx, c.actor, r))
+	return c.started(c.m.Escrow.Recover(c.ctx, c.caller(), r))
 }
 
 func removeEscrowedKey(c *call, q api.EscrowKeyRef) (escrow.View, error) {
-	return c.escrowStatus(c.m.Escrow.Drop(c.ctx, c.actor, q.Key))
+	return c.escrowStatus(c.m.Escrow.Drop(c.ctx, c.caller(), q.Key))
 }

@@ -21,15 +21,15 @@ func listExports(c *call, _ api.None) (export.Overview, error) {
 }
 
 func openExport(c *call, q api.OpenExportRequest) (fsm.Export, error) {
-	return c.m.Exports.Open(c.ctx, c.actor,
+	return c.m.Exports.Open(c.ctx, c.caller(),
 		export.Opening{Slot: q.Slot, Keys: q.Keys, Recipient: q.Recipient, PublicKey: q.PublicKey, Seconds: q.Seconds, Reason: q.Reason})
 }
 
 func closeExport(c *call, q api.CloseExportRequest) (api.None, error) {
-	return api.None{}, c.m.Exports.Close(c.ctx, c.actor, q.Slot, q.Recipient)
+	return api.None{}, c.m.Exports.Close(c.ctx, c.caller(), q.Slot, q.Recipient)
 }
 
 func exportKey(c *call, q api.ExportKeyRequest) (export.Wrapped, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.m.Exports.Export(c.ctx, c.actor, export.Request{Slot: q.Slot, Key: q.Key, Recipient: q.Recipient, Hash: q.Hash})
+	return c.m.Exports.Export(c.ctx, c.caller(), export.Request{Slot: q.Slot, Key: q.Key, Recipient: q.Recipient, Hash: q.Hash})
 }

@@ -32,7 +32,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 // A fixture is a cluster of one node on SoftHSM, with the slots "payments" and "other".
 type fixture struct {
@@ -117,7 +117,7 @@ func (f *fixture) account(t testing.TB, name string, roles ...fsm.RoleGrant) {
 // token creates a token that expires after lifetime.
 func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...fsm.RoleGrant) (id, secret string) {
 	t.Helper()
-	owner := fsm.Actor{Kind: fsm.ByAccount, Name: account}
+	owner := fsm.Actor{Kind: fsm.ByAccount, Name: account}.Unreviewed()
 	request := authn.TokenRequest{Name: name, Roles: roles, Days: 1}
 	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, owner, request, time.Now().Add(lifetime-24*time.Hour))
 	must(t, err)

@@ -32,14 +32,14 @@ func listModules(c *call, _ api.None) (api.ListModulesResponse, error) {
 
 func registerModule(c *call, q modules.NewEntry) (modules.Entry, error) {
 	c.extendDeadline(httpserve.ModuleTimeout)
-	return c.m.Modules.Register(c.ctx, c.actor, q)
+	return c.m.Modules.Register(c.ctx, c.caller(), q)
 }
 
 func changeModule(c *call, q api.ChangeModuleRequest) (modules.Entry, error) {
 	c.extendDeadline(httpserve.ModuleTimeout)
-	return c.m.Modules.Change(c.ctx, c.actor, q.Module, q.Changes)
+	return c.m.Modules.Change(c.ctx, c.caller(), q.Module, q.Changes)
 }
 
 func removeModule(c *call, q api.ModuleRef) (api.None, error) {
-	return api.None{}, c.m.Modules.Remove(c.ctx, c.actor, q.Module)
+	return api.None{}, c.m.Modules.Remove(c.ctx, c.caller(), q.Module)
 }

@@ -55,7 +55,7 @@ func createIdentityRequest(c *call, q api.IdentityCSROptions) (api.IdentityCSR, 
 	case q.AdminToken != "":
 		err = httperr.Invalid("this node already has an identity, on another token")
 	case q.NewKey:
-		r, err = c.m.NewKeyRequest(c.ctx, c.actor)
+		r, err = c.m.NewKeyRequest(c.ctx, c.caller())
 	default:
 		r, err = c.m.IdentityRequest()
 	}
@@ -70,21 +70,21 @@ func renewIdentity(c *call, q api.RenewIdentityRequest) (node.Identities, error)
 	switch {
 	case err != nil:
 	case q.NewKey:
-		err = c.m.ReplaceIdentityKey(c.ctx, c.actor, cert)
+		err = c.m.ReplaceIdentityKey(c.ctx, c.caller(), cert)
 	default:
-		err = c.m.RenewIdentity(c.ctx, c.actor, cert)
+		err = c.m.RenewIdentity(c.ctx, c.caller(), cert)
 	}
 	return c.m.Identities(), err
 }
 
 func enterAdminCode(c *call, q api.EnterAdminCodeRequest) (api.None, error) {
-	return api.None{}, c.m.EnterAdminCode(c.ctx, c.actor, q.Code)
+	return api.None{}, c.m.EnterAdminCode(c.ctx, c.caller(), q.Code)
 }
 
 func replaceOwner(c *call, q api.ReplaceOwnerRequest) (node.Identities, error) {
 	_, owner, err := chainEnds(q.Owner)
 	if err == nil {
-		err = c.m.ReplaceOwner(c.ctx, c.actor, owner)
+		err = c.m.ReplaceOwner(c.ctx, c.caller(), owner)
 	}
 	return c.m.Identities(), err
 }
@@ -106,9 +106,9 @@ func getTrust(c *call, q api.TrustRef) (coverage.Severed, error) {
 }
 
 func addTrust(c *call, q api.TrustRef) (api.None, error) {
-	return api.None{}, c.m.Trust.Set(c.ctx, c.actor, q.Trusting, q.Trusted, true)
+	return api.None{}, c.m.Trust.Set(c.ctx, c.caller(), q.Trusting, q.Trusted, true)
 }
 
 func removeTrust(c *call, q api.TrustRef) (api.None, error) {
-	return api.None{}, c.m.Trust.Set(c.ctx, c.actor, q.Trusting, q.Trusted, false)
+	return api.None{}, c.m.Trust.Set(c.ctx, c.caller(), q.Trusting, q.Trusted, false)
 }

@@ -24,7 +24,7 @@ func createImportKey(c *call, q api.CreateImportKeyRequest) (keywrap.ImportKey, 
 		return keywrap.ImportKey{}, httperr.Invalid("an import key is valid for at least one second and at most 30 days")
 	}
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.m.Issuing.CreateImportKey(c.ctx, c.actor, q.Slot, time.Duration(q.Seconds)*time.Second, q.Hash)
+	return c.m.Issuing.CreateImportKey(c.ctx, c.caller(), q.Slot, time.Duration(q.Seconds)*time.Second, q.Hash)
 }
 
 func listImportKeys(c *call, q api.SlotRef) ([]keywrap.ImportKey, error) {
@@ -32,10 +32,10 @@ func listImportKeys(c *call, q api.SlotRef) ([]keywrap.ImportKey, error) {
 }
 
 func destroyImportKeys(c *call, q api.SlotRef) (api.None, error) {
-	return api.None{}, c.m.Issuing.DestroyImportKeys(c.ctx, c.actor, q.Slot)
+	return api.None{}, c.m.Issuing.DestroyImportKeys(c.ctx, c.caller(), q.Slot)
 }
 
 func importWrappedKey(c *call, q api.ImportWrappedKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.m.Issuing.BringWrapped(c.ctx, c.actor, q.Slot, q.NewKey, q.WrappedKey)
+	return c.m.Issuing.BringWrapped(c.ctx, c.caller(), q.Slot, q.NewKey, q.WrappedKey)
 }

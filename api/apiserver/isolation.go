@@ -28,7 +28,7 @@ func setIsolation(c *call, q api.SetIsolationRequest) (fsm.Audience, error) {
 	if q.Isolated == nil { // a mistyped field must not end the isolation
 		return fsm.Audience{}, httperr.Invalid(`say whether the slot is to be isolated: "isolated" must be true or false`)
 	}
-	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetIsolation{Slot: q.Slot, Isolated: *q.Isolated}, c.actor); err != nil {
+	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetIsolation{Slot: q.Slot, Isolated: *q.Isolated}, c.caller()); err != nil {
 		return fsm.Audience{}, err
 	}
 	return getIsolation(c, q.SlotRef)
@@ -43,14 +43,14 @@ func setSlotPolicy(c *call, q api.SetSlotPolicyRequest) ([]approvals.PolicyView,
 	old, _ := c.m.State().Policy(q.Slot, q.Act)
 	policy := &fsm.SetPolicy{Slot: q.Slot, Act: q.Act, Needs: q.Needs, Role: fsm.CryptoOfficer, Replaces: q.Version, Signed: old.Signed}
 	setIfGiven(&policy.Signed, q.Signed)
-	if err := c.m.Approvals.PutPolicy(c.ctx, c.actor, policy); err != nil {
+	if err := c.m.Approvals.PutPolicy(c.ctx, c.caller(), policy); err != nil {
 		return nil, err
 	}
 	return listSlotPolicies(c, q.SlotRef)
 }
 
 func removeSlotPolicy(c *call, q api.SlotPolicyRef) (api.None, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &fsm.RemovePolicy{Slot: q.Slot, Act: q.Act}, c.actor)
+	_, err := c.m.Cluster.Apply(c.ctx, &fsm.RemovePolicy{Slot: q.Slot, Act: q.Act}, c.caller())
 	return api.None{}, err
 }
 

@@ -101,7 +101,7 @@ func listKeyTypes(c *call, q api.SlotRef) ([]issuing.KeyType, error) {
 
 func createKey(c *call, q api.CreateKeyRequest) (issuing.Created, error) {
 	c.extendDeadline(httpserve.CreateKeyTimeout)
-	return c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.actor, q.Slot, q.NewKey, q.OnDevice)
+	return c.m.Issuing.CreateWith(context.WithoutCancel(c.ctx), c.caller(), q.Slot, q.NewKey, q.OnDevice)
 }
 
 func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error) {
@@ -110,13 +110,13 @@ func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error
 }
 
 func importKey(c *call, q api.ImportKeyRequest) (issuing.Created, error) {
-	return c.m.Issuing.Bring(c.ctx, c.actor, q.Slot, q.BroughtKey)
+	return c.m.Issuing.Bring(c.ctx, c.caller(), q.Slot, q.BroughtKey)
 }
 
 func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {
 	fp, err := c.findKey(q.KeyRef)
 	if err == nil {
-		err = c.m.Keys.Rename(c.ctx, c.actor, q.Slot, fp, q.NewNames)
+		err = c.m.Keys.Rename(c.ctx, c.caller(), q.Slot, fp, q.NewNames)
 	}
 	return c.keyChange(q.Slot, fp), err
 }
@@ -124,7 +124,7 @@ func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {
 func removeKey(c *call, q api.RemoveKeyRequest) (api.KeyChange, error) {
 	fp, err := c.findKey(q.KeyRef)
 	if err == nil {
-		err = c.m.Keys.RemoveHere(c.ctx, c.actor, q.Slot, fp, q.Name, q.Last)
+		err = c.m.Keys.RemoveHere(c.ctx, c.caller(), q.Slot, fp, q.Name, q.Last)
 	}
 	return c.keyChange(q.Slot, fp), err
 }
@@ -137,7 +137,7 @@ func (c *call) keyChange(slot, fingerprint string) api.KeyChange {
 func destroyKey(c *call, q api.DestroyKeyRequest) (fsm.Destruction, error) {
 	fp, err := c.findKeyOrAbsent(q.KeyRef)
 	if err == nil {
-		err = c.m.Keys.Destroy(c.ctx, c.actor, q.Slot, fp, q.Label, q.Reason)
+		err = c.m.Keys.Destroy(c.ctx, c.caller(), q.Slot, fp, q.Label, q.Reason)
 	}
 	d, _ := c.m.State().Destruction(q.Slot, fp)
 	return d, err

@@ -18,9 +18,9 @@ func getAbsentKey(c *call, q api.KeyRef) (restore.AbsentKey, error) {
 
 func confirmKeyLoss(c *call, q api.ConfirmKeyLossRequest) ([]fsm.Vanished, error) {
 	if q.Certificate {
-		return c.m.Keys.ConfirmCertificateLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
+		return c.m.Keys.ConfirmCertificateLoss(c.ctx, c.caller(), q.Slot, q.Keys, q.Reason)
 	}
-	return c.m.Keys.ConfirmLoss(c.ctx, c.actor, q.Slot, q.Keys, q.Reason)
+	return c.m.Keys.ConfirmLoss(c.ctx, c.caller(), q.Slot, q.Keys, q.Reason)
 }
 
 func withdrawDestruction(c *call, q api.KeyRef) (fsm.Destruction, error) {
@@ -29,12 +29,12 @@ func withdrawDestruction(c *call, q api.KeyRef) (fsm.Destruction, error) {
 		return fsm.Destruction{}, err
 	}
 	d, _ := c.m.State().Destruction(q.Slot, fp)
-	_, err = c.m.Cluster.Apply(c.ctx, &fsm.WithdrawDestruction{Slot: q.Slot, Key: fp}, c.actor)
+	_, err = c.m.Cluster.Apply(c.ctx, &fsm.WithdrawDestruction{Slot: q.Slot, Key: fp}, c.caller())
 	return d, err
 }
 
 func forgetDestroyedKeys(c *call, q api.ForgetDestroyedKeysRequest) (api.ForgetDestroyedKeysResponse, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &fsm.ForgetDestroyed{Before: q.Before.UTC()}, c.actor)
+	_, err := c.m.Cluster.Apply(c.ctx, &fsm.ForgetDestroyed{Before: q.Before.UTC()}, c.caller())
 	return api.ForgetDestroyedKeysResponse{Left: len(c.m.State().Destroyed)}, err
 }
 

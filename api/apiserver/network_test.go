@@ -142,7 +142,7 @@ func (f *fixture) testRevokedWhileWaiting(t *testing.T) {
 func (f *fixture) testPendingToken(t *testing.T) {
 	must(t, f.Approvals.PutPolicy(t.Context(), console, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}))
 	owner := fsm.Actor{Kind: fsm.ByAccount, Name: "admin"}
-	token, _, err := authn.CreateToken(t.Context(), f.Cluster, owner, authn.TokenRequest{Name: "pending"}, time.Now())
+	token, _, err := authn.CreateToken(t.Context(), f.Cluster, owner.Unreviewed(), authn.TokenRequest{Name: "pending"}, time.Now())
 	approval := httperr.Approval(err)
 	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
 		t.Fatalf("the token is not listed as pending: %v", err)

@@ -19,5 +19,5 @@ func getNotifications(c *call, _ api.None) (notify.Overview, error) {
 
 func testNotifications(c *call, q api.TestNotificationsRequest) ([]notify.TestResult, error) {
 	c.extendDeadline(httpserve.TransferTimeout) // recipients can be slow
-	return c.m.TestNotifications(c.ctx, c.actor, q.Recipient)
+	return c.m.TestNotifications(c.ctx, c.caller(), q.Recipient)
 }

@@ -26,11 +26,11 @@ func listDestinations(c *call, _ api.None) (api.Destinations, error) {
 }
 
 func putDestination(c *call, q api.PutDestinationRequest) (fsm.Destination, error) {
-	return c.m.Outbound.SetDestination(c.ctx, c.actor, q.Destination, q.DestinationSettings)
+	return c.m.Outbound.SetDestination(c.ctx, c.caller(), q.Destination, q.DestinationSettings)
 }
 
 func removeDestination(c *call, q api.DestinationRef) (api.None, error) {
-	return api.None{}, c.m.Outbound.RemoveDestination(c.ctx, c.actor, q.Destination)
+	return api.None{}, c.m.Outbound.RemoveDestination(c.ctx, c.caller(), q.Destination)
 }
 
 func listRecipients(c *call, p api.Page) ([]fsm.Recipient, error) {
@@ -38,11 +38,11 @@ func listRecipients(c *call, p api.Page) ([]fsm.Recipient, error) {
 }
 
 func putRecipient(c *call, q api.PutRecipientRequest) (fsm.Recipient, error) {
-	return c.m.Outbound.SetRecipient(c.ctx, c.actor, q.Recipient, q.RecipientSettings)
+	return c.m.Outbound.SetRecipient(c.ctx, c.caller(), q.Recipient, q.RecipientSettings)
 }
 
 func removeRecipient(c *call, q api.RecipientRef) (api.None, error) {
-	return api.None{}, c.m.Outbound.RemoveRecipient(c.ctx, c.actor, q.Recipient)
+	return api.None{}, c.m.Outbound.RemoveRecipient(c.ctx, c.caller(), q.Recipient)
 }
 
 // byName returns the values of a map in the order of their keys, and never nil.

@@ -69,7 +69,7 @@ func createPackage(c *call, q api.CreatePackageRequest) (api.StartedJob, error) 
 	if q.Certificates {
 		build = c.m.Sync.BuildCertificates
 	}
-	return c.started(build(c.ctx, c.actor, q.Slot, q.To, q.Keys...))
+	return c.started(build(c.ctx, c.caller(), q.Slot, q.To, q.Keys...))
 }
 
 func getPackage(c *call, q api.PackageRef) (coverage.Staged, error) { return c.m.Sync.Get(q.Package) }
@@ -139,7 +139,7 @@ func previewImport(c *call, s coverage.Staged, _ api.PackageRef) (keysync.Previe
 }
 
 func importPackage(c *call, s coverage.Staged, _ api.PackageRef) (api.StartedJob, error) {
-	return c.started(c.m.Sync.Import(c.ctx, c.actor, s.SHA256))
+	return c.started(c.m.Sync.Import(c.ctx, c.caller(), s.SHA256))
 }
 
 func downloadReceipt(c *call, q api.DownloadReceiptRequest) error {
@@ -152,7 +152,7 @@ func downloadReceipt(c *call, q api.DownloadReceiptRequest) error {
 }
 
 func uploadReceipt(c *call, q api.ReceiptFile) (syncpkg.Receipt, error) {
-	return c.m.Sync.BringReceipt(c.ctx, c.actor, q.File)
+	return c.m.Sync.BringReceipt(c.ctx, c.caller(), q.File)
 }
 
 func verifyReceipt(c *call, q api.ReceiptFile) (syncpkg.Receipt, error) {

@@ -44,7 +44,7 @@ func listPeople(c *call, p api.Page) ([]people.Person, error) {
 }
 
 func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
-	password, err := c.m.Accounts.Add(c.ctx, c.actor, people.NewPerson(q))
+	password, err := c.m.Accounts.Add(c.ctx, c.caller(), people.NewPerson(q))
 	added := people.Person{Name: q.Name, FullName: strings.TrimSpace(q.FullName), Roles: orEmpty(q.Roles), Factors: []string{},
 		Created: time.Now().UTC(), By: c.actor.String()}
 	return temporaryPassword(c, added, password, err)
@@ -70,23 +70,23 @@ func changePerson(c *call, p people.Person, q api.ChangePersonRequest) (people.P
 	setIfGiven(&change.FullName, q.FullName)
 	setIfGiven(&change.Roles, q.Roles)
 	setIfGiven(&change.Disabled, q.Disabled)
-	if err := c.m.Accounts.Change(c.ctx, c.actor, p.Name, change); err != nil {
+	if err := c.m.Accounts.Change(c.ctx, c.caller(), p.Name, change); err != nil {
 		return p, err
 	}
 	return c.m.Accounts.Person(p.Name)
 }
 
 func resetPassword(c *call, p people.Person, _ api.PersonRef) (api.TemporaryPassword, error) {
-	password, err := c.m.Accounts.ResetPassword(c.ctx, c.actor, p.Name)
+	password, err := c.m.Accounts.ResetPassword(c.ctx, c.caller(), p.Name)
 	return temporaryPassword(c, p, password, err)
 }
 
 func removePerson(c *call, p people.Person, _ api.PersonRef) (api.None, error) {
-	return api.None{}, c.m.Accounts.Remove(c.ctx, c.actor, p.Name)
+	return api.None{}, c.m.Accounts.Remove(c.ctx, c.caller(), p.Name)
 }
 
 func unlockPerson(c *call, a fsm.Account, _ api.PersonRef) (api.None, error) {
-	return api.None{}, c.m.Accounts.Unlock(c.ctx, c.actor, a.Name)
+	return api.None{}, c.m.Accounts.Unlock(c.ctx, c.caller(), a.Name)
 }
 
 func listSessions(c *call, a fsm.Account, _ api.PersonRef) (api.ListSessionsResponse, error) {
@@ -99,9 +99,9 @@ func endSessions(c *call, a fsm.Account, q api.EndSessionsRequest) (api.None, er
 	case (q.Node == "") != (q.ID == ""):
 		return api.None{}, httperr.Invalid("to end one session, give its node and its id; to end all, give neither")
 	case q.ID == "":
-		return api.None{}, c.m.Accounts.EndAllSessions(c.ctx, c.actor, a.Name)
+		return api.None{}, c.m.Accounts.EndAllSessions(c.ctx, c.caller(), a.Name)
 	}
-	return api.None{}, c.m.Accounts.EndSession(c.ctx, c.actor, a.Name, q.Node, q.ID)
+	return api.None{}, c.m.Accounts.EndSession(c.ctx, c.caller(), a.Name, q.Node, q.ID)
 }
 
 func listFactors(_ *call, a fsm.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
@@ -127,7 +127,7 @@ func addLoginCertificate(c *call, a fsm.Account, q api.AddLoginCertificateReques
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.actor, a.Name, q.Label, cert)
+	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.caller(), a.Name, q.Label, cert)
 }
 
 func removeFactor(c *call, a fsm.Account, q api.RemoveFactorRequest) (api.None, error) {
@@ -138,7 +138,7 @@ func removeFactor(c *call, a fsm.Account, q api.RemoveFactorRequest) (api.None, 
 	if q.ID == "" && len(sameKind) == 1 {
 		q.ID = sameKind[0].ID
 	}
-	return api.None{}, c.m.Accounts.RemoveFactor(c.ctx, c.actor, a.Name, q.Factor, q.ID)
+	return api.None{}, c.m.Accounts.RemoveFactor(c.ctx, c.caller(), a.Name, q.Factor, q.ID)
 }
 
 func findAccount(c *call, q api.PersonRef) (fsm.Account, error) {

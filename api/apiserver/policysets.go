@@ -22,7 +22,7 @@ func listSlotPolicySets(c *call, q api.SlotRef) ([]approvals.SetView, error) {
 }
 
 func adoptSlotPolicySet(c *call, q api.SlotPolicySetRef) ([]approvals.SetView, error) {
-	if err := c.m.Approvals.AdoptSet(c.ctx, c.actor, q.Slot, q.Set); err != nil {
+	if err := c.m.Approvals.AdoptSet(c.ctx, c.caller(), q.Slot, q.Set); err != nil {
 		return nil, err
 	}
 	return listSlotPolicySets(c, q.SlotRef)
@@ -32,5 +32,5 @@ func leaveSlotPolicySet(c *call, q api.SlotPolicySetRef) (api.None, error) {
 	if err := c.checkSlotFilter(q.Slot); err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, c.m.Approvals.LeaveSet(c.ctx, c.actor, q.Slot, q.Set)
+	return api.None{}, c.m.Approvals.LeaveSet(c.ctx, c.caller(), q.Slot, q.Set)
 }

@@ -16,7 +16,7 @@ func restoreRoutes() []route {
 		handle(api.OpenBackup, openBackup),
 		handle(api.GetOpenedBackup, getOpenedBackup),
 		handle(api.RestoreCode, func(c *call, _ api.BackupForm) (slots.View, error) {
-			return httpserve.RestoreCode(c.http, c.m, c.actor)
+			return httpserve.RestoreCode(c.http, c.m, c.caller())
 		}),
 		handleObject(api.AnswerBackupCard, func(c *call, q api.AnswerCardRequest) (restore.Opened, error) {
 			return c.m.Restores.Opened(c.actor, q.ID)
@@ -27,7 +27,7 @@ func restoreRoutes() []route {
 		handleObject(api.PreviewBackupKeys, func(c *call, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
 			return c.m.Restores.Opened(c.actor, q.ID)
 		}, func(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
-			return c.m.Restores.Preview(c.actor, choiceOf(open, q))
+			return c.m.Restores.Preview(c.caller(), choiceOf(open, q))
 		}),
 		handle(api.UploadBackup, uploadBackup),
 		handle(api.PreviewRestore, previewRestore),
@@ -40,7 +40,7 @@ func restoreRoutes() []route {
 }
 
 func openBackup(c *call, _ api.BackupForm) (restore.Opened, error) {
-	return httpserve.OpenBackup(c.http, c.m, c.actor)
+	return httpserve.OpenBackup(c.http, c.m, c.caller())
 }
 
 func getOpenedBackup(c *call, q api.OpenedBackupRef) (restore.Opened, error) {
@@ -48,7 +48,7 @@ func getOpenedBackup(c *call, q api.OpenedBackupRef) (restore.Opened, error) {
 }
 
 func answerBackupCard(c *call, open restore.Opened, q api.AnswerCardRequest) (restore.Opened, error) {
-	return c.m.Restores.GiveCard(c.ctx, c.actor, open.ID, []byte(q.Answer))
+	return c.m.Restores.GiveCard(c.ctx, c.caller(), open.ID, []byte(q.Answer))
 }
 
 func choiceOf(open restore.Opened, q api.RestoreBackupKeysRequest) restore.Choice {
@@ -57,7 +57,7 @@ func choiceOf(open restore.Opened, q api.RestoreBackupKeysRequest) restore.Choic
 
 func restoreBackupKeys(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) ([]acts.Job, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
-	jobs, err := c.m.Restores.Restore(c.ctx, c.actor, choiceOf(open, q))
+	jobs, err := c.m.Restores.Restore(c.ctx, c.caller(), choiceOf(open, q))
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func getChecklist(c *call, _ api.None) (checklist.List, error) {
 }
 
 func dismissChecklistItem(c *call, d checklist.Dismissal) (checklist.List, error) {
-	if err := c.m.Restores.Dismiss(c.ctx, c.actor, d); err != nil {
+	if err := c.m.Restores.Dismiss(c.ctx, c.caller(), d); err != nil {
 		return checklist.List{}, err
 	}
 	return c.m.Restores.ChecklistFor(c.actor)

@@ -47,7 +47,7 @@ type Config struct {
 
 // A Reloader reads the configuration file of the daemon again.
 type Reloader interface {
-	Reload(context.Context, fsm.Actor) (node.Reloaded, error)
+	Reload(context.Context, fsm.Caller) (node.Reloaded, error)
 }
 
 // A Server serves the API of one node.
@@ -130,17 +130,16 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 	if err != nil && !errors.Is(err, node.ErrNotMember) && !errors.Is(err, nodekey.ErrSealed) {
 		return nil, err
 	}
-	ctx := fsm.AcceptLoss(ec.Request().Context(), ec.QueryParam(api.LossParam))
-	if ec.Request().Header.Get(api.OnceHeader) == "true" {
-		ctx = fsm.RequestOnce(ctx)
-	}
-	return &call{http: ec, ctx: ctx, cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
+
+	asked := fsm.Caller{Once: ec.Request().Header.Get(api.OnceHeader) == "true"}
+	asked = asked.AcceptLoss(ec.QueryParam(api.LossParam))
+	return &call{http: ec, ctx: ec.Request().Context(), asked: asked, cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
 // ServeFile lets a page of WebConf send the file of an operation to a logged-in user.
 // The page's path must have the parameters of the operation's.
-func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor fsm.Actor, op *api.Operation) error {
-	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: actor, fromPage: true}
+func (s *Server) ServeFile(ec echo.Context, m *node.Member, caller fsm.Caller, op *api.Operation) error {
+	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: caller.Actor, asked: caller, fromPage: true}
 	if err := c.authorizeOperation(op); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func handleSettings[Q any](op api.Op[Q, settings.View], handler func(*call, Q) e
 
 func changeSettings(c *call, q api.ChangeSettingsRequest) error {
 	if q.Lease == "" {
-		return c.m.Settings.Change(c.ctx, c.actor, q.Values, q.TakeOver)
+		return c.m.Settings.Change(c.ctx, c.caller(), q.Values, q.TakeOver)
 	}
 	if q.TakeOver || q.Version == nil || len(q.Values) == 0 {
 		return httperr.Invalid("with a lease, give the version that you saw and the values to change, and no take_over")
@@ -37,20 +37,20 @@ func changeSettings(c *call, q api.ChangeSettingsRequest) error {
 	if err != nil {
 		return err
 	}
-	return c.m.Settings.Save(c.ctx, c.actor, q.Lease, *q.Version, to)
+	return c.m.Settings.Save(c.ctx, c.caller(), q.Lease, *q.Version, to)
 }
 
 func takeSettingsLease(c *call, q api.TakeSettingsLeaseRequest) error {
 	if q.TakeOver == "" {
-		return c.m.Settings.Take(c.ctx, c.actor)
+		return c.m.Settings.Take(c.ctx, c.caller())
 	}
-	return c.m.Settings.TakeOver(c.ctx, c.actor, q.TakeOver)
+	return c.m.Settings.TakeOver(c.ctx, c.caller(), q.TakeOver)
 }
 
 func extendSettingsLease(c *call, q api.LeaseRef) error {
-	return c.m.Settings.Extend(c.ctx, c.actor, q.Lease)
+	return c.m.Settings.Extend(c.ctx, c.caller(), q.Lease)
 }
 
 func releaseSettingsLease(c *call, q api.LeaseRef) error {
-	return c.m.Settings.Release(c.ctx, c.actor, q.Lease)
+	return c.m.Settings.Release(c.ctx, c.caller(), q.Lease)
 }

@@ -30,9 +30,9 @@ func initCluster(c *call, q api.InitClusterRequest) (f node.Founded, err error) 
 	case err != nil:
 		return f, err
 	case certified != nil:
-		f, err = c.cfg.Node.FoundUnder(c.ctx, c.actor, q.Name, *certified)
+		f, err = c.cfg.Node.FoundUnder(c.ctx, c.caller(), q.Name, *certified)
 	default:
-		f, err = c.cfg.Node.Found(c.ctx, c.actor, q.Name)
+		f, err = c.cfg.Node.Found(c.ctx, c.caller(), q.Name)
 	}
 	if err == nil && q.Offline {
 		err = declareOffline(c)
@@ -49,7 +49,7 @@ func declareOffline(c *call) error {
 	if err != nil {
 		return err
 	}
-	return m.Settings.DeclareOffline(c.ctx, c.actor)
+	return m.Settings.DeclareOffline(c.ctx, c.caller())
 }
 
 func joinCluster(c *call, q api.JoinClusterRequest) (api.Membership, error) {

@@ -42,11 +42,11 @@ func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientRe
 }
 
 func addSigningClient(c *call, q signing.NewClient) (api.AddSigningClientResponse, error) {
-	return c.credential(c.m.Signing.Add(c.ctx, c.actor, q))
+	return c.credential(c.m.Signing.Add(c.ctx, c.caller(), q))
 }
 
 func createEnrollmentCode(c *call, q api.SigningClientRef) (api.AddSigningClientResponse, error) {
-	return c.credential(c.m.Signing.NewCode(c.ctx, c.actor, q.Name))
+	return c.credential(c.m.Signing.NewCode(c.ctx, c.caller(), q.Name))
 }
 
 func (c *call) credential(added signing.Added, err error) (api.AddSigningClientResponse, error) {
@@ -65,7 +65,7 @@ func (c *call) credential(added signing.Added, err error) (api.AddSigningClientR
 }
 
 func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.ChangeSigningClientResponse, err error) {
-	if err = c.m.Signing.Change(c.ctx, c.actor, q.Name, q.ClientChange); err != nil {
+	if err = c.m.Signing.Change(c.ctx, c.caller(), q.Name, q.ClientChange); err != nil {
 		return r, err
 	}
 	r.SigningClient, err = c.m.Signing.Client(q.Name)
@@ -77,7 +77,7 @@ func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.Chang
 }
 
 func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSigningClientResponse, err error) {
-	unconfirmed, err := c.m.CloseClient(c.ctx, c.actor, q.Name, q.Reason)
+	unconfirmed, err := c.m.CloseClient(c.ctx, c.caller(), q.Name, q.Reason)
 	if err != nil {
 		return r, err
 	}
@@ -87,16 +87,16 @@ func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSi
 }
 
 func openSigningClient(c *call, q api.OpenSigningClientRequest) (fsm.SigningClient, error) {
-	if err := c.m.Signing.Open(c.ctx, c.actor, q.Name, q.Seconds, q.Reason); err != nil {
+	if err := c.m.Signing.Open(c.ctx, c.caller(), q.Name, q.Seconds, q.Reason); err != nil {
 		return fsm.SigningClient{}, err
 	}
 	return c.m.Signing.Client(q.Name)
 }
 
 func resumeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
-	return api.None{}, c.m.Signing.Resume(c.ctx, c.actor, q.Name)
+	return api.None{}, c.m.Signing.Resume(c.ctx, c.caller(), q.Name)
 }
 
 func revokeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
-	return api.None{}, c.m.Signing.Revoke(c.ctx, c.actor, q.Name)
+	return api.None{}, c.m.Signing.Revoke(c.ctx, c.caller(), q.Name)
 }

@@ -92,7 +92,7 @@ func inspectToken(c *call, t slots.ExistingToken) (slots.Inspection, error) {
 	if err := c.authorize(fsm.MayManageSlots, strings.TrimSpace(t.Label)); err != nil {
 		return slots.Inspection{}, err
 	}
-	return c.m.Slots.Inspect(c.ctx, c.actor, t)
+	return c.m.Slots.Inspect(c.ctx, c.caller(), t)
 }
 
 func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
@@ -108,7 +108,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
 	}
 
-	v, err := c.slotAfter(n.Label, c.m.Slots.Create(c.ctx, c.actor, n))
+	v, err := c.slotAfter(n.Label, c.m.Slots.Create(c.ctx, c.caller(), n))
 	if err != nil {
 		return api.CreateSlotResponse{}, err
 	}
@@ -137,23 +137,23 @@ func getSlotLosses(c *call, q api.SlotLossesRequest) ([]slots.Leaving, error) {
 }
 
 func removeSlot(c *call, q api.RemoveSlotRequest) (slots.Leaving, error) {
-	return c.m.Slots.Remove(c.ctx, c.actor, q.Slot, q.Confirm)
+	return c.m.Slots.Remove(c.ctx, c.caller(), q.Slot, q.Confirm)
 }
 
 func forgetSlot(c *call, q api.ForgetSlotRequest) ([]slots.Removed, error) {
-	return c.m.Slots.Forget(c.ctx, c.actor, q.Slot, q.Confirm)
+	return c.m.Slots.Forget(c.ctx, c.caller(), q.Slot, q.Confirm)
 }
 
 func admitToken(c *call, q api.AdmitTokenRequest) (fsm.Seat, error) {
-	return c.m.Slots.Admit(c.ctx, c.actor, q.Slot, q.Node)
+	return c.m.Slots.Admit(c.ctx, c.caller(), q.Slot, q.Node)
 }
 
 func setLevel(c *call, q api.SetLevelRequest) (fsm.Seat, error) {
-	return c.m.Slots.SetLevel(c.ctx, c.actor, q.Slot, cmp.Or(q.Node, c.m.Name()), q.Level)
+	return c.m.Slots.SetLevel(c.ctx, c.caller(), q.Slot, cmp.Or(q.Node, c.m.Name()), q.Level)
 }
 
 func testSlot(c *call, q api.SlotRef) (modules.SlotTest, error) {
-	return c.m.Modules.TestSlot(c.ctx, c.actor, q.Slot)
+	return c.m.Modules.TestSlot(c.ctx, c.caller(), q.Slot)
 }
 
 func getSlotAccess(c *call, q api.SlotRef) (explain.Answer, error) {
@@ -194,7 +194,7 @@ func setSlotUses(c *call, p fsm.Partition, q api.SetSlotUsesRequest) (fsm.Partit
 	setIfGiven(&p.Selected, q.Selected)
 	setIfGiven(&p.Version, q.Version)
 	change := &fsm.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
-	if _, err := c.m.Slots.SetPartition(c.ctx, c.actor, change); err != nil {
+	if _, err := c.m.Slots.SetPartition(c.ctx, c.caller(), change); err != nil {
 		return fsm.Partition{}, err
 	}
 	return getSlotUses(c, q.SlotRef)
@@ -227,7 +227,7 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 		return api.SetSyncPolicyResponse{Second: &foresight}, err
 	}
 
-	if err := c.m.Sync.SetPolicyKeeping(c.ctx, c.actor, q.Slot, p, cmp.Or(q.Version, &current.Version), keep); err != nil {
+	if err := c.m.Sync.SetPolicyKeeping(c.ctx, c.caller(), q.Slot, p, cmp.Or(q.Version, &current.Version), keep); err != nil {
 		return api.SetSyncPolicyResponse{}, err
 	}
 	changed, err := getSyncPolicy(c, q.SlotRef)
@@ -243,7 +243,7 @@ func foreseeSyncPolicy(c *call, label string, p fsm.SyncPolicy, keep []string) (
 
 	foresight := c.m.Sync.ForeseeChange(change)
 	gate := review.Gate{Node: c.m.Name(), Peers: c.m.Peers, Log: c.m, DryRun: true}
-	err = c.m.State().Review(gate.Guard(c.ctx), change, c.actor)
+	err = c.m.State().Review(c.ctx, change, gate.Guard(c.caller()))
 	r, reviewed := review.Of(err)
 	if !reviewed {
 		return foresight, err
@@ -258,14 +258,14 @@ func getWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
 }
 
 func setWrappingKey(c *call, q api.SetWrappingKeyRequest) (slots.WrappingView, error) {
-	if err := c.m.Slots.UseWrappingKey(c.ctx, c.actor, q.Slot, q.Name, q.Holders); err != nil {
+	if err := c.m.Slots.UseWrappingKey(c.ctx, c.caller(), q.Slot, q.Name, q.Holders); err != nil {
 		return slots.WrappingView{}, err
 	}
 	return getWrappingKey(c, q.SlotRef)
 }
 
 func endWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
-	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetWrappingKey{Slot: q.Slot}, c.actor); err != nil {
+	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetWrappingKey{Slot: q.Slot}, c.caller()); err != nil {
 		return slots.WrappingView{}, err
 	}
 	return getWrappingKey(c, q)

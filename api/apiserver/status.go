@@ -109,16 +109,16 @@ func reload(c *call, _ api.None) (node.Reloaded, error) {
 	if c.cfg.Reloader == nil {
 		return node.Reloaded{}, acts.Refuse("this daemon has no configuration file")
 	}
-	return c.cfg.Reloader.Reload(c.ctx, c.actor)
+	return c.cfg.Reloader.Reload(c.ctx, c.caller())
 }
 
 func setProtection(c *call, q api.SetProtectionRequest) (nodekey.Sealing, error) {
-	err := c.m.Protect(c.ctx, c.actor, q.By, q.Passphrase)
+	err := c.m.Protect(c.ctx, c.caller(), q.By, q.Passphrase)
 	return c.cfg.Node.Sealing(), err
 }
 
 // unseal checks no permission, because a sealed node has no state. Any caller on the socket may try the passphrase.
 func unseal(c *call, q api.UnsealRequest) (nodekey.Sealing, error) {
-	err := c.cfg.Node.UnsealBy(c.ctx, q.Passphrase, c.actor)
+	err := c.cfg.Node.UnsealBy(c.ctx, q.Passphrase, c.caller())
 	return c.cfg.Node.Sealing(), httperr.Expose(err)
 }

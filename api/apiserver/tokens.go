@@ -43,7 +43,7 @@ func listTokens(c *call, p api.Page) ([]authn.Token, error) {
 }
 
 func revokeToken(c *call, q api.RevokeTokenRequest) (api.RevokeTokenResponse, error) {
-	token, err := authn.RevokeToken(c.ctx, c.m.Cluster, c.actor, c.m.Name(), q.ID, time.Now())
+	token, err := authn.RevokeToken(c.ctx, c.m.Cluster, c.caller(), c.m.Name(), q.ID, time.Now())
 	return api.RevokeTokenResponse{Token: token, Offline: c.situation().Silent()}, err
 }
 
@@ -94,7 +94,7 @@ func (l socketLogins) createToken(c *call, q api.CreateTokenRequest) (api.Create
 		return r, httperr.New(http.StatusForbidden, api.Denied,
 			`the password of %s is temporary: change it first, in WebConf or with "keyferry people change-password %[1]s"`, person.Name)
 	}
-	r.Token, r.Secret, err = authn.CreateToken(c.ctx, c.m.Cluster, person, q.TokenRequest, time.Now())
+	r.Token, r.Secret, err = authn.CreateToken(c.ctx, c.m.Cluster, c.asked.As(person), q.TokenRequest, time.Now())
 	r.Pending, err = pending(err)
 	return r, err
 }
@@ -107,5 +107,5 @@ func (l socketLogins) changePassword(c *call, q api.ChangePasswordRequest) (api.
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, c.m.Accounts.ChangePassword(c.ctx, person, q.Password, q.NewPassword)
+	return api.None{}, c.m.Accounts.ChangePassword(c.ctx, c.asked.As(person), q.Password, q.NewPassword)
 }

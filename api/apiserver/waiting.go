@@ -26,17 +26,17 @@ func listWaitingKeys(c *call, q api.ListWaitingKeysRequest) ([]keysync.Waiting, 
 }
 
 func releaseKeys(c *call, q keysync.Choice) (keysync.Decided, error) {
-	return c.m.Sync.Release(c.ctx, c.actor, q)
+	return c.m.Sync.Release(c.ctx, c.caller(), q)
 }
 
 func restoreRemovedKeys(c *call, q keysync.Choice) (keysync.Decided, error) {
-	return c.m.Sync.Restore(c.ctx, c.actor, q)
+	return c.m.Sync.Restore(c.ctx, c.caller(), q)
 }
 
 func keepKeys(c *call, q keysync.Choice) (keysync.Decided, error) {
-	return c.m.Sync.Keep(c.ctx, c.actor, q)
+	return c.m.Sync.Keep(c.ctx, c.caller(), q)
 }
 
 func followDeletions(c *call, q keysync.Choice) (keysync.Decided, error) {
-	return c.m.Sync.FollowNow(c.ctx, c.actor, q)
+	return c.m.Sync.FollowNow(c.ctx, c.caller(), q)
 }

@@ -124,9 +124,9 @@ func (f Filter) covers(e fsm.Entry) bool {
 }
 
 // Export responds with the signed entries between two times, as a file. A zero time is no bound.
-func Export(c echo.Context, log *slog.Logger, m *node.Member, actor fsm.Actor, since, until time.Time) error {
+func Export(c echo.Context, log *slog.Logger, m *node.Member, caller fsm.Caller, since, until time.Time) error {
 	name := fmt.Sprintf("audit_%s_%s.jsonl", m.Name(), time.Now().UTC().Format("20060102T150405Z"))
 	return httpserve.Stream(c, log, name, api.ExportAudit.Produces, func(w io.Writer) error {
-		return m.Trail.Export(c.Request().Context(), actor, w, since, until)
+		return m.Trail.Export(c.Request().Context(), caller, w, since, until)
 	})
 }

@@ -80,7 +80,7 @@ func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
 // A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
 type Replica interface {
 	State() *fsm.State
-	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
+	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
 }
 
 // A Token describes an API token, without its secret or the hash of the secret.
@@ -116,8 +116,8 @@ type TokenRequest struct {
 //
 // If the error is fsm.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
 // With any other error there is no secret. [fsm.FieldOf] names the field of req that an error is about.
-func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenRequest, now time.Time) (token Token, secret string, err error) {
-	if actor.Kind != fsm.ByAccount {
+func CreateToken(ctx context.Context, r Replica, caller fsm.Caller, req TokenRequest, now time.Time) (token Token, secret string, err error) {
+	if caller.Kind != fsm.ByAccount {
 		return Token{}, "", &fsm.Error{Code: fsm.Denied, Message: "an API token belongs to an account: log in to create one"}
 	}
 
@@ -137,7 +137,7 @@ func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenReque
 	secret = TokenPrefix + rand.Text()
 	now = now.UTC().Truncate(time.Second)
 	t := fsm.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
-	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
+	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: caller.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, caller)
 	if errors.Is(err, fsm.Behind) { // the token exists, and this is the only chance to show its secret
 		err = nil
 	}
@@ -145,7 +145,7 @@ func CreateToken(ctx context.Context, r Replica, actor fsm.Actor, req TokenReque
 		return Token{}, "", withTokenField(err)
 	}
 
-	account := r.State().Accounts[actor.Name]
+	account := r.State().Accounts[caller.Name]
 	if stored, ok := account.APIToken(id); ok {
 		t = stored
 	}
@@ -203,12 +203,12 @@ func ListTokens(s *fsm.State, actor fsm.Actor, node string, now time.Time) []Tok
 
 // RevokeToken revokes the token with the given ID on all nodes, and returns it. It never waits for approval.
 // A token that ListTokens does not return for the actor is fsm.NotFound.
-func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id string, now time.Time) (Token, error) {
+func RevokeToken(ctx context.Context, r Replica, caller fsm.Caller, node, id string, now time.Time) (Token, error) {
 	if err := refuseSecret(id); err != nil {
 		return Token{}, err
 	}
 
-	tokens := ListTokens(r.State(), actor, node, now)
+	tokens := ListTokens(r.State(), caller.Actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
 		return Token{}, &fsm.Error{Code: fsm.NotFound,
@@ -216,7 +216,7 @@ func RevokeToken(ctx context.Context, r Replica, actor fsm.Actor, node, id strin
 				"It may have been revoked already"}
 	}
 
-	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
+	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, caller); err != nil {
 		return Token{}, err
 	}
 	return tokens[i], nil

@@ -21,9 +21,9 @@ func TestTokens(t *testing.T) {
 	h := nodetest.Host(t)
 	ctx := t.Context()
 	now := time.Now()
-	apply := func(t *testing.T, cmd fsm.Command, actor fsm.Actor) {
+	apply := func(t *testing.T, cmd fsm.Command, caller fsm.Caller) {
 		t.Helper()
-		if _, err := h.Cluster.Apply(ctx, cmd, actor); err != nil {
+		if _, err := h.Cluster.Apply(ctx, cmd, caller); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -35,16 +35,16 @@ func TestTokens(t *testing.T) {
 	}
 
 	sofie := account("sofie", fsm.SecurityOfficer)
-	carl := account("carl", fsm.CryptoOfficer)
+	carl := account("carl", fsm.CryptoOfficer).Unreviewed()
 	vera := account("vera", fsm.Auditor)
-	create := func(t *testing.T, owner fsm.Actor, name string) (fsm.Actor, string) {
+	create := func(t *testing.T, owner fsm.Caller, name string) (fsm.Actor, string) {
 		t.Helper()
 		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name}, now)
 		if err != nil {
 			t.Fatal(err)
 		}
 		owner.Token = token.ID
-		return owner, secret
+		return owner.Actor, secret
 	}
 
 	ci, secret := create(t, carl, "ci")
@@ -99,8 +99,9 @@ func TestTokens(t *testing.T) {
 			}
 		}
 
-		for _, actor := range []fsm.Actor{ci, nodetest.Console} {
-			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor, authn.TokenRequest{Name: "new"}, now); got != "" || !errors.Is(err, fsm.Denied) {
+		for _, actor := range []fsm.Actor{ci, nodetest.Console.Actor} {
+			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor.Unreviewed(), authn.TokenRequest{Name: "new"}, now); got != "" ||
+				!errors.Is(err, fsm.Denied) {
 				t.Errorf("%+v: secret %q, error %v", actor, got, err)
 			}
 		}
@@ -108,8 +109,8 @@ func TestTokens(t *testing.T) {
 
 	t.Run("list and revoke", func(t *testing.T) {
 		second, secondSecret := create(t, carl, "second")
-		create(t, vera, "report")
-		for actor, want := range map[fsm.Actor]string{sofie: "ci second report", nodetest.Console: "ci second report", carl: "ci second", vera: "report", ci: "ci"} {
+		create(t, vera.Unreviewed(), "report")
+		for actor, want := range map[fsm.Actor]string{sofie: "ci second report", nodetest.Console.Actor: "ci second report", carl.Actor: "ci second", vera: "report", ci: "ci"} {
 			var names []string
 			for _, token := range authn.ListTokens(h.State(), actor, h.Name(), now) {
 				names = append(names, token.Name)
@@ -120,15 +121,15 @@ func TestTokens(t *testing.T) {
 		}
 
 		for _, actor := range []fsm.Actor{vera, ci} {
-			if _, err := authn.RevokeToken(ctx, h.Cluster, actor, h.Name(), second.Token, now); !errors.Is(err, fsm.NotFound) {
+			if _, err := authn.RevokeToken(ctx, h.Cluster, actor.Unreviewed(), h.Name(), second.Token, now); !errors.Is(err, fsm.NotFound) {
 				t.Errorf("%+v revokes another's token: %v", actor, err)
 			}
 		}
 
 		// It revokes itself in the middle of an act, which still ends.
-		act := acts.Act{Actor: second, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+		act := acts.Act{Caller: second.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 		if err := h.Acts.Do(ctx, act, func() error {
-			_, err := authn.RevokeToken(ctx, h.Cluster, second, h.Name(), second.Token, now)
+			_, err := authn.RevokeToken(ctx, h.Cluster, second.Unreviewed(), h.Name(), second.Token, now)
 			return err
 		}); err != nil {
 			t.Fatal(err)
@@ -150,16 +151,16 @@ func TestTokens(t *testing.T) {
 			if !ok || e.Code != fsm.NeedsApproval {
 				t.Fatalf("error %v, want a request for approval", refusal)
 			}
-			apply(t, &fsm.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, vera)
-			view, err := requests.Get(carl, e.Approval)
+			apply(t, &fsm.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, vera.Unreviewed())
+			view, err := requests.Get(carl.Actor, e.Approval)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return view
 		}
 
-		apply(t, &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.Auditor}, sofie)
-		apply(t, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.Auditor}, sofie)
+		apply(t, &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.Auditor}, sofie.Unreviewed())
+		apply(t, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.Auditor}, sofie.Unreviewed())
 		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Days: authn.MaxTokenDays}, now)
 		if _, err := authn.Authenticate(h.State(), secret, now); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Errorf("before the approval: %v", err)
@@ -179,7 +180,9 @@ func TestTokens(t *testing.T) {
 		}
 
 		rotate := func() error {
-			return h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error { return nil })
+			return h.Acts.Do(ctx, acts.Act{Caller: actor.Unreviewed(), Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error {
+				return nil
+			})
 		}
 		if view := approve(rotate()); !view.Ready() || view.Mine || !view.Owned {
 			t.Errorf("the owner sees the token's request as %+v", view)

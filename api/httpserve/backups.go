@@ -22,28 +22,28 @@ import (
 )
 
 // OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.
-func OpenBackup(c echo.Context, m *node.Member, actor fsm.Actor) (restore.Opened, error) {
+func OpenBackup(c echo.Context, m *node.Member, caller fsm.Caller) (restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
 		return restore.Opened{}, err
 	}
-	return m.Restores.Open(c.Request().Context(), actor, f.file, f.size, f.code, f.spares, f.slots...)
+	return m.Restores.Open(c.Request().Context(), caller, f.file, f.size, f.code, f.spares, f.slots...)
 }
 
 // StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
 // if smart cards protect the keys, the drill that waits for them.
-func StartDrill(c echo.Context, m *node.Member, actor fsm.Actor) (*acts.Job, *restore.Opened, error) {
+func StartDrill(c echo.Context, m *node.Member, caller fsm.Caller) (*acts.Job, *restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
 		return nil, nil, err
 	}
-	return m.Restores.Drill(c.Request().Context(), actor, f.file, f.size, f.code, f.spares, f.slots...)
+	return m.Restores.Drill(c.Request().Context(), caller, f.file, f.size, f.code, f.spares, f.slots...)
 }
 
 // RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.
-func RestoreCode(c echo.Context, m *node.Member, actor fsm.Actor) (slots.View, error) {
+func RestoreCode(c echo.Context, m *node.Member, caller fsm.Caller) (slots.View, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
@@ -52,7 +52,7 @@ func RestoreCode(c echo.Context, m *node.Member, actor fsm.Actor) (slots.View, e
 	if len(f.slots) != 1 {
 		return slots.View{}, httperr.Invalid("Name exactly one slot.")
 	}
-	if err := m.Restores.RestoreCode(c.Request().Context(), actor, f.file, f.size, f.code, f.slots[0]); err != nil {
+	if err := m.Restores.RestoreCode(c.Request().Context(), caller, f.file, f.size, f.code, f.slots[0]); err != nil {
 		return slots.View{}, err
 	}
 	return m.Slots.One(f.slots[0])

@@ -247,7 +247,7 @@ type RequestApproval struct {
 	Command string          `json:"kind"` // of the command
 	Data    json.RawMessage `json:"data"` // the command
 
-	Once bool `json:"once,omitempty"` // see RequestOnce
+	Once bool `json:"once,omitempty"` // see Caller.Once
 }
 
 func (c *RequestApproval) Kind() string { return "approval.request" }

@@ -5,27 +5,12 @@ package fsm
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 )
 
 // RequestedEarlier is the Reason with which a RequestApproval with Once is refused.
 const RequestedEarlier = "requested-earlier"
-
-type onceKey struct{}
-
-// RequestOnce returns a context in which Apply requests no approval if an earlier request for the same thing waits. In that context, the
-// actions that either create or replace something refuse to replace it.
-func RequestOnce(ctx context.Context) context.Context { return context.WithValue(ctx, onceKey{}, true) }
-
-// IsOnce reports whether ctx is from RequestOnce.
-func IsOnce(ctx context.Context) bool { return ctx.Value(onceKey{}) != nil }
-
-// RequestsOnce reports whether ctx is from RequestOnce.
-func RequestsOnce(ctx context.Context, s *State) bool {
-	return IsOnce(ctx)
-}
 
 // checkFirstRequest refuses if anybody's request for the same thing can still be approved.
 func (s *State) checkFirstRequest(cmd Command, m Meta) error {

@@ -202,7 +202,7 @@ type CarryBackup struct {
 	SHA256 string `json:"sha256"`
 	Name   string `json:"name"`
 	Place  string `json:"place"`
-	Once   bool   `json:"once,omitempty"` // the file must not have the place yet: see RequestOnce
+	Once   bool   `json:"once,omitempty"` // the file must not have the place yet: see Caller.Once
 }
 
 func (c *CarryBackup) Kind() string { return backupCarry }

@@ -68,7 +68,7 @@ type Error struct {
 	Message string `json:"message"` // for people: what was wrong, with which object, what to do
 
 	Approval string `json:"approval,omitempty"` // NeedsApproval: the id of the request, where there is one
-	Loss     string `json:"loss,omitempty"`     // the ID with which the actor can accept a loss; see AcceptLoss
+	Loss     string `json:"loss,omitempty"`     // the ID with which the actor can accept a loss; see Caller.AcceptLoss
 
 	Reason string `json:"reason,omitempty"` // code of a refusal by apply; see Sentence
 	Values string `json:"values,omitempty"` // what its sentence names, separated by tabs

@@ -114,7 +114,7 @@ type PutEscrowed struct {
 	Key      string   `json:"key"` // fingerprint
 	Escrowed Escrowed `json:"escrowed"`
 
-	Once bool `json:"once,omitempty"` // it must not replace a copy: see RequestOnce
+	Once bool `json:"once,omitempty"` // it must not replace a copy: see Caller.Once
 }
 
 func (c *PutEscrowed) Kind() string { return escrowPut }

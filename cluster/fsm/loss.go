@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -49,27 +48,6 @@ func (r lossRules) unnamed(s *State, losses []loss) []loss {
 
 // anyLoss is for a command that no loss may stop.
 var anyLoss = lossRules{names: func(*State, loss) bool { return true }}
-
-type lossKey struct{}
-
-// AcceptLoss returns a context in which Apply accepts the loss with an ID.
-func AcceptLoss(ctx context.Context, id string) context.Context {
-	return context.WithValue(ctx, lossKey{}, strings.ToLower(strings.TrimSpace(id)))
-}
-
-func givenLoss(ctx context.Context) string {
-	id, _ := ctx.Value(lossKey{}).(string)
-	return id
-}
-
-// AcceptedLoss returns the ID that AcceptLoss has put into ctx. A log entry has
-// room for one, so of several it returns the first: CheckLoss chooses the right one.
-func AcceptedLoss(ctx context.Context, s *State) string {
-	if id, _, _ := strings.Cut(givenLoss(ctx), lossSeparator); id != "" {
-		return id
-	}
-	return ""
-}
 
 // LossID returns the ID of the loss for which a command was refused, or "".
 func LossID(err error) string {

@@ -24,17 +24,6 @@ const (
 // NoLoss is the ID of the empty loss. A request with it says that a person has seen the consequences, and that no lost key was among them.
 var NoLoss = lossID(summarizeLosses(nil))
 
-// AcceptNoLoss returns a context that accepts NoLoss, unless ctx has another ID.
-func AcceptNoLoss(ctx context.Context) context.Context {
-	if HasLossID(ctx) {
-		return ctx
-	}
-	return AcceptLoss(ctx, NoLoss)
-}
-
-// HasLossID reports whether a request has the ID of any loss.
-func HasLossID(ctx context.Context) bool { return givenLoss(ctx) != "" }
-
 // JoinLosses returns the ID for a request that runs on several nodes in turn, from the ID of the loss on each. It is "" if none has one.
 func JoinLosses(ids ...string) string {
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == "" })
@@ -63,23 +52,22 @@ type lossRefusal struct {
 
 func (r *lossRefusal) Unwrap() error { return r.error }
 
-// CheckLoss refuses a command of a node unless ctx has the ID of all that it loses, including the keys that the command itself names. The
-// command must be proposed in the returned context, in which apply accepts the same loss and no other.
-func (s *State) CheckLoss(ctx context.Context, cmd Command, actor Actor, node string) (context.Context, error) {
+// CheckLoss refuses a command of a node unless the caller has the ID of all that it loses, including the keys that the command itself
+// names. The command must be proposed by the returned caller, for whom apply accepts the same loss and no other.
+func (s *State) CheckLoss(cmd Command, caller Caller, node string) (Caller, error) {
 	s = s.Whole()
-	given := givenLoss(ctx)
-	for id := range strings.SplitSeq(given, lossSeparator) {
+	for id := range strings.SplitSeq(caller.loss, lossSeparator) {
 		if err := checkLossID(id); err != nil {
-			return ctx, err
+			return caller, err
 		}
 	}
 
 	r := cmd.rules().loss
-	losses := s.foresee(cmd, Meta{Node: node, Actor: actor})
-	if refusal := s.refuseUnless(given, losses, r, actor); refusal != nil {
-		return ctx, refusal
+	losses := s.foresee(cmd, Meta{Node: node, Actor: caller.Actor})
+	if refusal := s.refuseUnless(caller.loss, losses, r, caller.Actor); refusal != nil {
+		return caller, refusal
 	}
-	return AcceptLoss(ctx, lossID(summarizeLosses(r.unnamed(s, losses)))), nil
+	return caller.AcceptLoss(lossID(summarizeLosses(r.unnamed(s, losses)))), nil
 }
 
 // LossesInTurn returns the ID of what each of some nodes loses when one after the other runs an act, or "" for those that lose nothing.
@@ -180,20 +168,20 @@ func (s *State) GivingUp(act, node string, forked time.Time) *BeginAct {
 }
 
 // ReviewAsFormer is Review on a node that may have applied its own removal. A review tries the command, which only a member can send.
-func (s *State) ReviewAsFormer(ctx context.Context, cmd Command, actor Actor, node string) error {
+func (s *State) ReviewAsFormer(ctx context.Context, cmd Command, caller Caller, node string) error {
 	s = s.Whole()
 	if _, member := s.Nodes[node]; !member {
 		s = s.scratchCopy()
 		s.Nodes = with(s.Nodes, node, Node{Name: node, Status: Connected, Protocol: Protocol})
 	}
-	return s.Review(ctx, cmd, actor)
+	return s.Review(ctx, cmd, caller)
 }
 
 // CheckRejoin checks a node that is about to give up its history after the time forked. It refuses if that would lose keys whose only
-// copies were put in escrow since then, unless ctx accepts the loss. It returns a description of an accepted loss for the audit log.
-func (s *State) CheckRejoin(ctx context.Context, actor Actor, forked time.Time) (accepted string, err error) {
+// copies were put in escrow since then, unless the caller accepts the loss. It returns a description of an accepted loss for the audit log.
+func (s *State) CheckRejoin(caller Caller, forked time.Time) (accepted string, err error) {
 	act := s.GivingUp(ActRejoin, "", forked)
-	if _, err := s.CheckLoss(ctx, act, actor, ""); err != nil {
+	if _, err := s.CheckLoss(act, caller, ""); err != nil {
 		return "", err
 	}
 	if losses := s.foresee(act, Meta{}); len(losses) > 0 {

@@ -31,7 +31,7 @@ func TestRemovingANodeNeedsTheIDOfAFinalLoss(t *testing.T) {
 			node.Protocol = lastOf(nodeLossesUnchecked)
 			older.Nodes = with(s.Nodes, "node1", node)
 			play(t, &older, step{"node1", anna, remove}) // as the released protocol does
-			if _, refusal := older.CheckLossForOlder(t.Context(), remove, anna, "node1"); LossID(refusal) != LossID(err) {
+			if _, refusal := older.CheckLossForOlder(t.Context(), remove, anna.Unreviewed(), "node1"); LossID(refusal) != LossID(err) {
 				t.Errorf("on the proposing node: %v", refusal)
 			}
 		})
@@ -41,22 +41,22 @@ func TestRemovingANodeNeedsTheIDOfAFinalLoss(t *testing.T) {
 func TestCheckLossIgnoresWhatAnActNames(t *testing.T) {
 	s := play(t, twoCopies(t), reportsGone("node1"))
 	leave := beginsLeaving("node2", ActKey{Fingerprint: "root"}).cmd
-	_, refusal := s.CheckLoss(AcceptNoLoss(t.Context()), leave, anna, "node2")
+	_, refusal := s.CheckLoss(leave, anna.Unreviewed().AcceptNoLoss(), "node2")
 	if LossID(refusal) == "" {
 		t.Fatalf("after a review without a loss: %v", refusal)
 	}
 
-	seen := AcceptLoss(t.Context(), LossID(refusal))
-	ctx, err := s.CheckLoss(seen, leave, anna, "node2")
+	seen := anna.Unreviewed().AcceptLoss(LossID(refusal))
+	checked, err := s.CheckLoss(leave, seen, "node2")
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	later := play(t, s, holdsKey("node2", "new"))
-	if _, err := later.CheckLoss(seen, leave, anna, "node2"); LossID(err) == "" {
+	if _, err := later.CheckLoss(leave, seen, "node2"); LossID(err) == "" {
 		t.Errorf("a key that came after the review: %v", err)
 	}
-	if _, err := accepting(later, step{"node2", anna, leave}, AcceptedLoss(ctx, s)); LossID(err) == "" {
+	if _, err := accepting(later, step{"node2", anna, leave}, checked.AcceptedLoss()); LossID(err) == "" {
 		t.Errorf("a key that came after the check: %v", err)
 	}
 }
@@ -71,10 +71,10 @@ func TestOneIDForSeveralNodes(t *testing.T) {
 
 	for _, node := range nodes {
 		leave := beginsLeaving(node).cmd
-		if _, err := s.CheckLoss(t.Context(), leave, anna, node); LossID(err) == "" || LossID(err) == p.Loss.Loss {
+		if _, err := s.CheckLoss(leave, anna.Unreviewed(), node); LossID(err) == "" || LossID(err) == p.Loss.Loss {
 			t.Errorf("%s has no loss of its own: %v", node, err)
 		}
-		if _, err := s.CheckLoss(AcceptLoss(t.Context(), p.Loss.Loss), leave, anna, node); err != nil {
+		if _, err := s.CheckLoss(leave, anna.Unreviewed().AcceptLoss(p.Loss.Loss), node); err != nil {
 			t.Errorf("%s: %v", node, err)
 		}
 		s = play(t, s, byNode(node, &LeaveSlot{Slot: "payments", Serial: s.Slots["payments"].Seats[node].Serial}))

@@ -67,12 +67,12 @@ func (s *State) keepsCustodians(before *State, account string) error {
 }
 
 // CheckLossForOlder is CheckLoss for the removal of a node, while apply does not check that. It first shows the command to the review.
-func (s *State) CheckLossForOlder(ctx context.Context, cmd *RemoveNode, actor Actor, node string) (context.Context, error) {
+func (s *State) CheckLossForOlder(ctx context.Context, cmd *RemoveNode, caller Caller, node string) (Caller, error) {
 	if !s.NeedsUpgrade() {
-		return ctx, nil
+		return caller, nil
 	}
-	if err := s.Review(ctx, cmd, actor); err != nil {
-		return ctx, err
+	if err := s.Review(ctx, cmd, caller); err != nil {
+		return caller, err
 	}
-	return s.CheckLoss(ctx, cmd, actor, node)
+	return s.CheckLoss(cmd, caller, node)
 }

@@ -188,11 +188,12 @@ func TestLossOfEscrow(t *testing.T) {
 		t.Errorf("removing the only copy from escrow: %v", err)
 	}
 
-	_, refusal := s.CheckRejoin(t.Context(), anna, epoch.Add(-time.Hour))
-	if loss, err := s.CheckRejoin(AcceptLoss(t.Context(), LossID(refusal)), anna, epoch.Add(-time.Hour)); refusal == nil || loss != "1 key without a usable copy" {
+	_, refusal := s.CheckRejoin(anna.Unreviewed(), epoch.Add(-time.Hour))
+	if loss, err := s.CheckRejoin(anna.Unreviewed().AcceptLoss(LossID(refusal)), epoch.Add(-time.Hour)); refusal == nil ||
+		loss != "1 key without a usable copy" {
 		t.Errorf("giving up the history that has the copy: %v, and with its ID: %v", refusal, err)
 	}
-	if loss, err := s.CheckRejoin(t.Context(), anna, epoch); loss != "" || err != nil {
+	if loss, err := s.CheckRejoin(anna.Unreviewed(), epoch); loss != "" || err != nil {
 		t.Errorf("both histories have the copy: %v", err)
 	}
 }

@@ -12,22 +12,17 @@ import (
 // This file tries a command on a copy of the State, so that a person can see its effects before it is proposed.
 
 // A Reviewer sees each command of a person before it is proposed, and stops it with an error. It informs, and authorizes nothing.
-type Reviewer func(*State, Command, Actor) error
-
-type reviewerKey struct{}
-
-// WithReviewer returns a context in which Apply and Ask call r first.
-func WithReviewer(ctx context.Context, r Reviewer) context.Context {
-	return context.WithValue(ctx, reviewerKey{}, r)
+type Reviewer interface {
+	Review(context.Context, *State, Command, Actor) error
 }
 
-// Review shows a command to the Reviewer of ctx, if there is one. If an action takes other steps before its main command, the action
+// Review shows a command to the caller's Reviewer, if there is one. If an action takes other steps before its main command, the action
 // calls Review itself.
-func (s *State) Review(ctx context.Context, cmd Command, actor Actor) error {
-	if r, _ := ctx.Value(reviewerKey{}).(Reviewer); r != nil && actor.Kind != ByNode {
-		return r(s.Whole(), cmd, actor)
+func (s *State) Review(ctx context.Context, cmd Command, caller Caller) error {
+	if caller.Reviewer == nil || caller.Kind == ByNode {
+		return nil
 	}
-	return nil
+	return caller.Reviewer.Review(ctx, s.Whole(), cmd, caller.Actor)
 }
 
 // A Preview is the result of a command on a copy of the State.

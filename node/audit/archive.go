@@ -170,8 +170,8 @@ func (a *Archive) writeFile(ctx context.Context, s *fsm.State, entries []fsm.Ent
 }
 
 // Import adds a file of the archive of any node, such as one from a backup.
-func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (f File, err error) {
-	if err := fsm.Authorize(a.h.State(), actor, a.h.Name(), fsm.MayManageNodes, ""); err != nil {
+func (a *Archive) Import(ctx context.Context, caller fsm.Caller, from io.Reader) (f File, err error) {
+	if err := fsm.Authorize(a.h.State(), caller.Actor, a.h.Name(), fsm.MayManageNodes, ""); err != nil {
 		return f, err
 	}
 
@@ -183,7 +183,7 @@ func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (
 		return f, acts.Refuse("the file was not imported: %w", err)
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
 	return f, a.locked(ctx, func() error {
 		a.update(ctx, false)
 		if _, there := a.index.Files[f.Name]; there {
@@ -201,14 +201,14 @@ func (a *Archive) Import(ctx context.Context, actor fsm.Actor, from io.Reader) (
 
 // AcceptGap records that the missing entries up to last are lost. The exports of this node then begin after them. No file is
 // deleted, and the entries count again if their files are found.
-func (a *Archive) AcceptGap(ctx context.Context, actor fsm.Actor, last uint64) error {
+func (a *Archive) AcceptGap(ctx context.Context, caller fsm.Caller, last uint64) error {
 	return a.locked(ctx, func() error {
 		a.update(ctx, true)
 		st := a.published.Load().status
 		if st.MissingTo == 0 || st.MissingTo != last {
 			return acts.Refuse("no gap in the audit files of %s ends with entry %d: see \"keyferry audit status\"", a.h.Name(), last)
 		}
-		act := acts.Act{Actor: actor, Permission: fsm.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
+		act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
 			Detail: fmt.Sprintf("%s missing; exports of this node begin with entry %d", EntriesAre(st.MissingFrom, last), last+1)}
 		defer a.update(ctx, false)
 		return a.h.Acts.DoLocally(ctx, act, func() error { return a.beginWith(last+1, EarlierLost) })

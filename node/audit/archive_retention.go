@@ -82,7 +82,7 @@ func (a *Archive) prune(ctx context.Context, s *fsm.State) error {
 
 	first := old[0]
 	last := old[len(old)-1]
-	act := acts.Act{Actor: a.h.Self(), Permission: fsm.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
+	act := acts.Act{Caller: a.h.Self(), Permission: fsm.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
 		Detail: fmt.Sprintf("entries %d to %d, from %s to %s, the last with the hash %s; the files are kept %s",
 			first.First, last.Last, first.Oldest.UTC().Format(time.DateOnly), last.Newest.UTC().Format(time.DateOnly), last.Hash, r)}
 	if time.Since(a.pruneFailed) < pruneRetry {

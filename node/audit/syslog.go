@@ -95,7 +95,7 @@ func (y *Syslog) Watch(ctx context.Context) {
 		if from > 0 {
 			y.h.Log.Error("audit entries were forgotten before they were queued for syslog", "from", from, "to", to)
 			detail := fmt.Sprintf("%s no longer kept and not sent", EntriesAre(from, to))
-			y.h.Acts.Note(ctx, y.h.Self(), fsm.NoteSyslogGap, "node/"+y.h.Name(), fsm.Failed, detail)
+			y.h.Acts.Note(ctx, y.h.Self().Actor, fsm.NoteSyslogGap, "node/"+y.h.Name(), fsm.Failed, detail)
 		}
 		select {
 		case <-changed:

@@ -41,7 +41,7 @@ func TestHSMEventReachesSyslog(t *testing.T) {
 		{fsm.NoteTokenGone, fsm.Failed, `<81>1 \S+ node1 keyferry - hsm\.token-gone \[[^\]]* alert="hsm" [^\]]* object="slot/ca"`}, // authpriv.alert
 		{fsm.NoteTokenWorks, fsm.Done, `<86>1 \S+ node1 keyferry - hsm\.token-ok \[`},                                              // authpriv.info
 	} {
-		note := &fsm.RecordNote{Actor: h.Self(), Act: c.act, Object: "slot/ca", Result: c.result, Detail: "token 42"}
+		note := &fsm.RecordNote{Actor: h.Self().Actor, Act: c.act, Object: "slot/ca", Result: c.result, Detail: "token 42"}
 		if err := h.Apply(t.Context(), note, h.Self()); err != nil {
 			t.Fatal(err)
 		}

@@ -119,7 +119,7 @@ func (t *Trail) Look(ctx context.Context, s *fsm.State) {
 		return
 	}
 	t.h.Log.Error("the audit log is not what it was", "error", err)
-	if err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteAuditDiffers, "cluster/"+s.Cluster.ID, fsm.Failed, err.Error()); err != nil {
+	if err := t.h.Acts.Note(ctx, t.h.Self().Actor, fsm.NoteAuditDiffers, "cluster/"+s.Cluster.ID, fsm.Failed, err.Error()); err != nil {
 		t.h.Log.Error("that could not be recorded", "error", err)
 	}
 }
@@ -332,7 +332,7 @@ func (t *Trail) reportForged(ctx context.Context) {
 		}
 
 		t.h.Log.Error("the cluster's log or state was made up", "index", f.Index, "what", detail)
-		err := t.h.Acts.Note(ctx, t.h.Self(), fsm.NoteForged, "node/"+t.h.Name(), fsm.Failed, detail)
+		err := t.h.Acts.Note(ctx, t.h.Self().Actor, fsm.NoteForged, "node/"+t.h.Name(), fsm.Failed, detail)
 		if err == nil {
 			continue
 		}

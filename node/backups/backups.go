@@ -117,12 +117,12 @@ func New(h *acts.Host, around Around) *Backups {
 }
 
 // Run creates a backup and stores it at each target. The error names each that failed.
-func (b *Backups) Run(ctx context.Context, actor fsm.Actor) (backup.Manifest, error) {
-	return b.run(ctx, actor, b.active(), false, func(*target) {})
+func (b *Backups) Run(ctx context.Context, caller fsm.Caller) (backup.Manifest, error) {
+	return b.run(ctx, caller, b.active(), false, func(*target) {})
 }
 
 // run creates a backup and stores it at some targets. It calls done for each target as soon as the attempt there has ended.
-func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
+func (b *Backups) run(ctx context.Context, caller fsm.Caller, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
 	var names []string
 	for _, t := range targets {
 		names = append(names, t.Name)
@@ -134,7 +134,7 @@ func (b *Backups) run(ctx context.Context, actor fsm.Actor, targets []*target, a
 	}
 
 	created := false
-	made, err := b.create(ctx, actor, detail, func(made newBackup) error {
+	made, err := b.create(ctx, caller, detail, func(made newBackup) error {
 		created = true
 		made.record.Automatic = automatic
 		return b.store(ctx, made, targets, done)
@@ -273,7 +273,7 @@ func (b *Backups) storeRuns() {
 
 // Download creates a backup for a user to download. It does not count as stored, because its location is unknown. The caller
 // closes the file.
-func (b *Backups) Download(ctx context.Context, actor fsm.Actor) (backup.Manifest, *os.File, error) {
-	made, err := b.create(ctx, actor, "to be downloaded", func(newBackup) error { return nil })
+func (b *Backups) Download(ctx context.Context, caller fsm.Caller) (backup.Manifest, *os.File, error) {
+	made, err := b.create(ctx, caller, "to be downloaded", func(newBackup) error { return nil })
 	return made.Manifest, made.file, err
 }

@@ -45,12 +45,12 @@ func (b *Backups) AskCard(actor fsm.Actor, holder string) (CardRequest, error) {
 }
 
 // AddCard registers the card that gave this answer, and returns its check value. A card that is known gets another holder.
-func (b *Backups) AddCard(ctx context.Context, actor fsm.Actor, answer []byte) (string, error) {
-	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
+func (b *Backups) AddCard(ctx context.Context, caller fsm.Caller, answer []byte) (string, error) {
+	r, point, err := b.cardRequests.Registered(answer, caller.String(), b.h.Now())
 	if err != nil {
-		return "", b.h.Acts.RefuseCardAnswer(actor, err)
+		return "", b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
-	return fsm.CardCheck(point), b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, actor)
+	return fsm.CardCheck(point), b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, caller)
 }
 
 // futureLock is a placeholder for the lock (the encrypted backup key) in a review, which comes before the HSM creates that key.
@@ -58,9 +58,9 @@ const futureLock = "{}"
 
 // Protect creates a backup key that smart cards open, and uses it for later backups. cards has their check values, and need is how
 // many of their holders must take part.
-func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards []string) error {
+func (b *Backups) Protect(ctx context.Context, caller fsm.Caller, need int, cards []string) error {
 	s := b.h.State()
-	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := fsm.Authorize(s, caller.Actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return err
 	}
 
@@ -87,7 +87,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
 			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
 	}
-	if err := s.Review(ctx, cmd, actor); err != nil {
+	if err := s.Review(ctx, cmd, caller); err != nil {
 		return err
 	}
 
@@ -106,7 +106,7 @@ func (b *Backups) Protect(ctx context.Context, actor fsm.Actor, need int, cards 
 	if err != nil {
 		return err
 	}
-	return b.h.Apply(ctx, cmd, actor)
+	return b.h.Apply(ctx, cmd, caller)
 }
 
 // FindCard finds a card by its check value, with or without blanks, or by its holder.

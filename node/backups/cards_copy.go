@@ -82,15 +82,15 @@ func checkOwnShares(cards []fsm.BackupCard) error {
 
 // AskCopy creates a request to a card to copy its shares to a spare, which is registered for the same person. The request covers the
 // backup keys of the state, of this node's destinations, and of locks, which are from the manifests of further backups.
-func (b *Backups) AskCopy(ctx context.Context, actor fsm.Actor, original, spare fsm.BackupCard, locks ...[]byte) (CardRequest, error) {
+func (b *Backups) AskCopy(ctx context.Context, caller fsm.Caller, original, spare fsm.BackupCard, locks ...[]byte) (CardRequest, error) {
 	s := b.h.State()
-	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := fsm.Authorize(s, caller.Actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
 	if err := b.checkPair(s, original, spare); err != nil {
 		return CardRequest{}, err
 	}
-	if b.MustChooseFirst(actor, original, spare) {
+	if b.MustChooseFirst(caller.Actor, original, spare) {
 		return CardRequest{}, errChooseFirst(spare)
 	}
 
@@ -106,14 +106,14 @@ func (b *Backups) AskCopy(ctx context.Context, actor fsm.Actor, original, spare 
 	}
 
 	now := b.h.Now().UTC()
-	a, err := b.cardRequests.Copy(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardRequestLife),
+	a, err := b.cardRequests.Copy(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: caller.String(), Until: now.Add(cardRequestLife),
 		Holder: original.Holder, Cards: [][]byte{original.Point}, Spare: spare.Point, Originals: originals}, now)
 	if err != nil {
 		return CardRequest{}, err
 	}
 
 	// Holders look the number up, to verify that the request comes from a node.
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageBackups, Name: "backup.ask-cards", Object: "backup/card/" + original.Check(),
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageBackups, Name: "backup.ask-cards", Object: "backup/card/" + original.Check(),
 		Detail: fmt.Sprintf("request number %s, to copy its shares of %s to the spare card %s", a.Number(), acts.Plural(len(originals), "backup key"), spare.Check())}
 	if err := b.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return CardRequest{}, err
@@ -210,10 +210,10 @@ func (b *Backups) storedLocks(ctx context.Context, s *fsm.State) (locks [][]byte
 }
 
 // CopyCard accepts the original's answer to AskCopy, and returns the spare. The backup key stays.
-func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) (fsm.BackupCard, error) {
-	t, err := b.cardRequests.Take(answer, actor.String(), b.h.Now(), card.Asked.CopiesShares)
+func (b *Backups) CopyCard(ctx context.Context, caller fsm.Caller, answer []byte) (fsm.BackupCard, error) {
+	t, err := b.cardRequests.Take(answer, caller.String(), b.h.Now(), card.Asked.CopiesShares)
 	if err != nil {
-		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(actor, err)
+		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
 
 	s := b.h.State()
@@ -226,7 +226,7 @@ func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) 
 	if err := b.checkPair(s, original, spare); err != nil {
 		return spare, err
 	}
-	if b.MustChooseFirst(actor, original, spare) {
+	if b.MustChooseFirst(caller.Actor, original, spare) {
 		return spare, errChooseFirst(spare)
 	}
 
@@ -241,7 +241,7 @@ func (b *Backups) CopyCard(ctx context.Context, actor fsm.Actor, answer []byte) 
 		}
 	}
 
-	return spare, b.h.Apply(ctx, cmd, actor)
+	return spare, b.h.Apply(ctx, cmd, caller)
 }
 
 // withSpare returns the command that chooses the current cards and a registered spare. It has no lock yet.
@@ -276,13 +276,13 @@ func (b *Backups) MustChooseFirst(actor fsm.Actor, original, spare fsm.BackupCar
 }
 
 // ChooseSpare adds a registered spare to the cards that open new backups. That creates a new backup key.
-func (b *Backups) ChooseSpare(ctx context.Context, actor fsm.Actor, original, spare fsm.BackupCard) error {
+func (b *Backups) ChooseSpare(ctx context.Context, caller fsm.Caller, original, spare fsm.BackupCard) error {
 	cmd := withSpare(b.h.State(), original, spare)
 	var checks []string
 	for _, point := range cmd.Cards {
 		checks = append(checks, fsm.CardCheck(point))
 	}
-	return b.Protect(ctx, actor, cmd.Need, checks)
+	return b.Protect(ctx, caller, cmd.Need, checks)
 }
 
 func errChooseFirst(spare fsm.BackupCard) error {

@@ -83,7 +83,7 @@ func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
 }
 
 // ReviewNewCode shows the review of replacing the recovery code, before a person writes a new one down.
-func (b *Backups) ReviewNewCode(ctx context.Context, actor fsm.Actor) error {
+func (b *Backups) ReviewNewCode(ctx context.Context, caller fsm.Caller) error {
 	c := backup.NewCode()
 	defer c.Clear()
 
@@ -97,7 +97,7 @@ func (b *Backups) ReviewNewCode(ctx context.Context, actor fsm.Actor) error {
 	if s.Backup.Cards.Need == 0 {
 		cmd.Lock = []byte(futureLock)
 	}
-	return s.Review(ctx, cmd, actor)
+	return s.Review(ctx, cmd, caller)
 }
 
 // DiscardCode forgets the actor's unconfirmed recovery code.
@@ -105,24 +105,24 @@ func (b *Backups) DiscardCode(actor fsm.Actor) { b.codes.forget(actor) }
 
 // ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
 // current owner.
-func (b *Backups) ConfirmCode(ctx context.Context, actor fsm.Actor, typed []byte) error {
-	return b.confirmCode(ctx, actor, typed, false)
+func (b *Backups) ConfirmCode(ctx context.Context, caller fsm.Caller, typed []byte) error {
+	return b.confirmCode(ctx, caller, typed, false)
 }
 
 // ConfirmCurrentCode is ConfirmCode for a user who keeps the current code, although a new one may have been shown.
-func (b *Backups) ConfirmCurrentCode(ctx context.Context, actor fsm.Actor, typed []byte) error {
-	return b.confirmCode(ctx, actor, typed, true)
+func (b *Backups) ConfirmCurrentCode(ctx context.Context, caller fsm.Caller, typed []byte) error {
+	return b.confirmCode(ctx, caller, typed, true)
 }
 
-func (b *Backups) confirmCode(ctx context.Context, actor fsm.Actor, typed []byte, keeps bool) error {
+func (b *Backups) confirmCode(ctx context.Context, caller fsm.Caller, typed []byte, keeps bool) error {
 	defer clear(typed)
-	if err := actor.InPerson(); err != nil {
+	if err := caller.InPerson(); err != nil {
 		return err
 	}
 
 	c, err := backup.ParseCode(typed)
 	if err != nil {
-		b.recordWrongCode(actor, "malformed recovery code")
+		b.recordWrongCode(caller.Actor, "malformed recovery code")
 		return acts.Refusing(err)
 	}
 	defer c.Clear()
@@ -135,14 +135,14 @@ func (b *Backups) confirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 	s := b.h.State()
 	old := s.Backup.Code.Digest()
 	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
-	group, shown := b.codes.differs(actor, c, old)
+	group, shown := b.codes.differs(caller.Actor, c, old)
 	shown = shown && !keeps
 	if old == backup.Digest(public) && shown { // otherwise the person would believe that the code was replaced
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
 	}
 
 	if old != backup.Digest(public) {
-		if err := b.checkNewCode(s, actor, group, shown); err != nil {
+		if err := b.checkNewCode(s, caller.Actor, group, shown); err != nil {
 			return err
 		}
 		cmd.Replaces = old
@@ -150,7 +150,7 @@ func (b *Backups) confirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 
 	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0 || LacksLock(b.h.Store, s)) { // a new code needs a new backup key
 		cmd.Lock = []byte(futureLock)
-		if err := s.Review(ctx, cmd, actor); err != nil {
+		if err := s.Review(ctx, cmd, caller); err != nil {
 			return err
 		}
 		if cmd.Lock, err = b.MakeLock(ctx, c); err == nil {
@@ -165,9 +165,9 @@ func (b *Backups) confirmCode(ctx context.Context, actor fsm.Actor, typed []byte
 		return err
 	}
 
-	_, err = b.h.Cluster.Apply(ctx, cmd, actor)
+	_, err = b.h.Cluster.Apply(ctx, cmd, caller)
 	if err == nil {
-		b.codes.forget(actor)
+		b.codes.forget(caller.Actor)
 	}
 	return err
 }

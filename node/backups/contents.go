@@ -61,13 +61,13 @@ type newBackup struct {
 }
 
 // create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
-func (b *Backups) create(ctx context.Context, actor fsm.Actor, detail string, use func(newBackup) error) (m newBackup, err error) {
+func (b *Backups) create(ctx context.Context, caller fsm.Caller, detail string, use func(newBackup) error) (m newBackup, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
 		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
 			"create it on the page Backups, or with \"keyferry backup code\"")
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)

@@ -28,10 +28,10 @@ func errSharedShare(k fsm.BackupCard) error {
 }
 
 // RegisterSpare registers the card that has answered AskCard for the holder of another, and returns it for AskCopy.
-func (b *Backups) RegisterSpare(ctx context.Context, actor fsm.Actor, answer []byte, original fsm.BackupCard) (fsm.BackupCard, error) {
-	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
+func (b *Backups) RegisterSpare(ctx context.Context, caller fsm.Caller, answer []byte, original fsm.BackupCard) (fsm.BackupCard, error) {
+	r, point, err := b.cardRequests.Registered(answer, caller.String(), b.h.Now())
 	if err != nil {
-		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(actor, err)
+		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
 
 	s := b.h.State()
@@ -46,16 +46,16 @@ func (b *Backups) RegisterSpare(ctx context.Context, actor fsm.Actor, answer []b
 	if err := b.checkPair(s, original, spare); err != nil {
 		return spare, err
 	}
-	return spare, b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, actor)
+	return spare, b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, caller)
 }
 
 // AddSpare registers a spare for the card in the parameter of, and returns the spare's check value. answer is the spare's answer to
 // AskCard. If the original card opens the keys in backups, a new backup key is created, so the spare opens only later backups. If lost
 // is set, the spare replaces the original. RegisterSpare is for an original that is present.
-func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, of fsm.BackupCard, lost bool) (string, error) {
-	r, point, err := b.cardRequests.Registered(answer, actor.String(), b.h.Now())
+func (b *Backups) AddSpare(ctx context.Context, caller fsm.Caller, answer []byte, of fsm.BackupCard, lost bool) (string, error) {
+	r, point, err := b.cardRequests.Registered(answer, caller.String(), b.h.Now())
 	if err != nil {
-		return "", b.h.Acts.RefuseCardAnswer(actor, err)
+		return "", b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
 	if r.Holder != of.Holder {
 		return "", acts.Refuse("the card %s is registered for %s now: begin again", of.Check(), of.Holder)
@@ -77,24 +77,24 @@ func (b *Backups) AddSpare(ctx context.Context, actor fsm.Actor, answer []byte, 
 		}
 	}
 
-	if _, err := b.h.Cluster.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: of.Holder}, actor); err != nil {
+	if _, err := b.h.Cluster.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: of.Holder}, caller); err != nil {
 		return "", err
 	}
 
 	if of.Share > 0 {
-		if err := b.Protect(ctx, actor, cards.Need, chosen); err != nil {
+		if err := b.Protect(ctx, caller, cards.Need, chosen); err != nil {
 			return check, fmt.Errorf("the card %s is registered, but does not open backups yet: %w", check, err)
 		}
 	}
 
 	if lost {
-		_, err = b.h.Cluster.Apply(ctx, &fsm.RemoveBackupCard{Point: of.Point}, actor)
+		_, err = b.h.Cluster.Apply(ctx, &fsm.RemoveBackupCard{Point: of.Point}, caller)
 	}
 	return check, err
 }
 
 // ReviewSpare shows what the new lock of AddSpare or CopyCard leads to, before anybody presents a card.
-func (b *Backups) ReviewSpare(ctx context.Context, actor fsm.Actor) error {
+func (b *Backups) ReviewSpare(ctx context.Context, caller fsm.Caller) error {
 	s := b.h.State()
 	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	for _, k := range s.Backup.Cards.Known {
@@ -103,5 +103,5 @@ func (b *Backups) ReviewSpare(ctx context.Context, actor fsm.Actor) error {
 			cmd.Holders = append(cmd.Holders, k.Holder)
 		}
 	}
-	return s.Review(ctx, cmd, actor)
+	return s.Review(ctx, cmd, caller)
 }

@@ -70,7 +70,7 @@ const (
 
 // Test tries the destination with this name, or each one if name is empty. Failures are in the results; an error means that
 // no test was run.
-func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Trial, error) {
+func (b *Backups) Test(ctx context.Context, caller fsm.Caller, name string) ([]Trial, error) {
 	targets := b.all()
 	if name != "" {
 		t, err := b.targetNamed(name)
@@ -86,7 +86,7 @@ func (b *Backups) Test(ctx context.Context, actor fsm.Actor, name string) ([]Tri
 	}
 
 	var trials []Trial
-	act := acts.Act{Actor: actor, Permission: fsm.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
+	act := acts.Act{Caller: caller, Permission: fsm.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
 	err := b.h.Acts.DoLocally(ctx, act, func() error {
 		ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 		defer cancel()

@@ -19,7 +19,7 @@ import (
 // A ceremony holds what the steps need.
 type ceremony struct {
 	*Domains
-	actor   fsm.Actor
+	caller  fsm.Caller
 	slot    fsm.Slot          // as it was when the ceremony began
 	backup  fsm.Backup        // also as it was then, so that the lock that was verified is the one that is used
 	officer []byte            // the SO PIN
@@ -97,7 +97,7 @@ func (c ceremony) create(ctx context.Context) error {
 		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
 
-	set := &fsm.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.actor, Sealed: sealedFor(c.backup)}
+	set := &fsm.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.caller.Actor, Sealed: sealedFor(c.backup)}
 	if set.ID, err = key.Domain(ctx); err != nil {
 		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
 	}
@@ -235,7 +235,7 @@ func (c ceremony) relock(ctx context.Context) error {
 		return err
 	}
 
-	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Officers: map[string]fsm.Officer{},
+	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Officers: map[string]fsm.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
@@ -326,10 +326,10 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 
 // Enter is the end of the act that has created a token for a domain, while its SO PIN is known. The token creates the domain, or joins
 // one that was just created. Otherwise it stays outside, which the slot shows.
-func (d *Domains) Enter(ctx context.Context, actor fsm.Actor, label string, officer []byte) error {
+func (d *Domains) Enter(ctx context.Context, caller fsm.Caller, label string, officer []byte) error {
 	d.running.Lock()
 	defer d.running.Unlock()
-	c := ceremony{Domains: d, actor: actor, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}
+	c := ceremony{Domains: d, caller: caller, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}
 	if err := c.confirmOfficer(); acts.IsRefusal(err) { // that takes the recovery code
 		return nil
 	} else if err != nil {

@@ -199,11 +199,11 @@ func (w *world) recordSpare(linkedBy string) {
 // ceremony returns a ceremony of the console that has not begun.
 func (n *node) ceremony() ceremony {
 	s := n.world.current()
-	return ceremony{Domains: n.Domains, actor: console, slot: s.Slots[slot], backup: s.Backup}
+	return ceremony{Domains: n.Domains, caller: console.Unreviewed(), slot: s.Slots[slot], backup: s.Backup}
 }
 
 func (n *node) try(q Request) error {
-	_, err := n.Run(n.world.t.Context(), console, slot, q)
+	_, err := n.Run(n.world.t.Context(), console.Unreviewed(), slot, q)
 	return err
 }
 
@@ -223,16 +223,16 @@ func (r replica) Watch() (*fsm.State, <-chan struct{}) {
 	return r.world.state, r.world.changed
 }
 
-func (r replica) Ask(_ context.Context, cmd fsm.Command, actor fsm.Actor) error {
-	_, err := r.result(r.State(), cmd, actor)
+func (r replica) Ask(_ context.Context, cmd fsm.Command, caller fsm.Caller) error {
+	_, err := r.result(r.State(), cmd, caller.Actor)
 	return err
 }
 
-func (r replica) Apply(_ context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
 	w := r.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	next, err := r.result(w.state, cmd, actor)
+	next, err := r.result(w.state, cmd, caller.Actor)
 	if err != nil {
 		return 0, err
 	}

@@ -44,10 +44,10 @@ type Request struct {
 
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
 // Cards set, and continues with the last answer.
-func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Request) (View, error) {
+func (d *Domains) Run(ctx context.Context, caller fsm.Caller, label string, q Request) (View, error) {
 	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
-	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
+	c := ceremony{Domains: d, caller: caller, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
 	var waits *restore.Opened
 	defer func() {
 		if waits == nil { // otherwise the last card needs them
@@ -70,7 +70,7 @@ func (d *Domains) Run(ctx context.Context, actor fsm.Actor, label string, q Requ
 
 // authorize returns the step of a request and its act, if the cluster would allow that. It is asked before anyone fetches a card.
 func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q Request) (step, *fsm.BeginAct, error) {
-	if err := fsm.Authorize(s, c.actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
+	if err := fsm.Authorize(s, c.caller.Actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
 		return step{}, nil, err
 	}
 
@@ -88,18 +88,18 @@ func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q R
 	}
 
 	if chosen.officer || chosen.opened {
-		local.Show(ctx, local.Consequence{Kind: local.Access, Subject: "Root on " + c.h.Name(),
+		local.Show(c.caller, local.Consequence{Kind: local.Access, Subject: "Root on " + c.h.Name(),
 			Text: "Could take all keys of slot " + label + " during the ceremony, so make sure that you trust this machine"})
 	}
 
 	act := actOf(q.Step)
 	act.Detail = c.detail(q.Step, token)
-	act.Actor = c.actor
+	act.Caller = c.caller
 	act.Permission = fsm.MayManageSlots
 	act.Object = "slot/" + label
 	begin := act.Begin("")
 	begin.Domain = true
-	return chosen, begin, c.h.Acts.AskFor(ctx, c.actor, begin)
+	return chosen, begin, c.h.Acts.AskFor(ctx, c.caller, begin)
 }
 
 // ChangesToken reports whether a step stores a domain key on this node's token.
@@ -172,9 +172,9 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 			joining = "The token would neither get, restore nor create private keys until its domain key is marked, so try the HSM's tool on another slot first. " +
 				"If Keyferry has created the token, nobody can log in as its security officer to mark the key"
 		}
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "Create a spare code",
+		local.Show(c.caller, local.Consequence{Kind: local.Next, Subject: "Create a spare code",
 			Text: "Until then, a lost recovery code would keep the private keys out of new backups and tokens"})
-		return step{do: ceremony.create, officer: true, vouches: q.Mark}, c.confirm(ctx, q, local.Final,
+		return step{do: ceremony.create, officer: true, vouches: q.Mark}, c.confirm(q, local.Final,
 			"The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
 	case d.ID == "":
 		return step{}, acts.Refuse("slot %q has no key domain: create one first", label)
@@ -192,7 +192,7 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 		case d.HasSpare():
 			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
 		}
-		return step{do: ceremony.create, officer: true, vouches: true}, c.confirm(ctx, q, local.Final,
+		return step{do: ceremony.create, officer: true, vouches: true}, c.confirm(q, local.Final,
 			"The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
 	case len(q.Spare) > 0 && d.Opens(s.Backup):
 		return step{}, acts.Refuse("the key domain of slot %q needs no relocking yet: first replace the recovery code or the smart card that is lost", label)
@@ -216,8 +216,8 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 }
 
 // confirm adds a consequence of a step to its review. A request without one must have set Confirm.
-func (c ceremony) confirm(ctx context.Context, q Request, kind local.Kind, text string) error {
-	return local.Confirm(ctx, local.Consequence{Kind: kind, Subject: "Key domain", Text: text, Field: "confirm", Confirmed: q.Confirm})
+func (c ceremony) confirm(q Request, kind local.Kind, text string) error {
+	return local.Confirm(c.caller, local.Consequence{Kind: kind, Subject: "Key domain", Text: text, Field: "confirm", Confirmed: q.Confirm})
 }
 
 func mustRelock(label string) error {
@@ -243,7 +243,7 @@ func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.B
 	act := func(ctx context.Context, opening *hsm.Opening) error {
 		c.running.Lock()
 		defer c.running.Unlock()
-		return c.h.Acts.DoAs(ctx, c.actor, begin, func() (err error) {
+		return c.h.Acts.DoAs(ctx, c.caller, begin, func() (err error) {
 			c.opening = opening
 			if opensOfficer {
 				c.officer, err = c.keptOfficer(ctx, lock)
@@ -283,7 +283,12 @@ func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.B
 	if lock, err = backups.ReadLock(by.Lock); err != nil {
 		return nil, err
 	}
-	return c.around.Restores.Unlock(ctx, restore.Unlocking{Actor: c.actor, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards, Use: act})
+
+	unlocking := restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards, Use: act}
+	if by.Cards { // the act runs in a later request, with the last card
+		c.caller = c.caller.Unreviewed()
+	}
+	return c.around.Restores.Unlock(ctx, unlocking)
 }
 
 func (c ceremony) noOfficer() error {
@@ -301,7 +306,7 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 		return nil, err
 	}
 	if c.voucher, err = domainkey.NewVoucher(code, c.slot.Label); err == nil && digest != s.Backup.Code.Digest() {
-		err = c.around.Restores.WrongCode(c.actor, c.slot.Label, "this is not the current recovery code of the cluster")
+		err = c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, "this is not the current recovery code of the cluster")
 	}
 
 	confirms := c.voucher
@@ -333,7 +338,7 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 		if c.slot.Domain.HasSpare() {
 			why += ". If it is lost, relock the domain with its spare code"
 		}
-		err = WrongPrevious{c.around.Restores.WrongCode(c.actor, c.slot.Label, why)}
+		err = WrongPrevious{c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
 	case len(sealed.Vouch) > 0 && !confirmed:
 		err = acts.Refusing(domainkey.ErrNotVouched)
 	}
@@ -358,7 +363,7 @@ func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest st
 		return nil, "", restore.RefuseCode("enter the " + what)
 	}
 	if code, err = backup.ParseCodeAs(typed, what); err != nil {
-		return nil, "", c.around.Restores.WrongCode(c.actor, c.slot.Label, err.Error())
+		return nil, "", c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, err.Error())
 	}
 	public, err := code.Public()
 	if err != nil {

@@ -79,13 +79,13 @@ func TestCeremonyNeedsTheRoleAndApprovals(t *testing.T) {
 	})
 
 	for actor, want := range map[fsm.Actor]error{{Kind: fsm.ByAccount, Name: "sam"}: fsm.Denied, console: fsm.NeedsApproval} {
-		if _, err := n.Run(t.Context(), actor, slot, Request{Step: Create, Officer: soPIN(), Confirm: true}); !errors.Is(err, want) {
+		if _, err := n.Run(t.Context(), actor.Unreviewed(), slot, Request{Step: Create, Officer: soPIN(), Confirm: true}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", actor.Name, err, want)
 		}
 	}
 
 	confirmedDomain(w)
-	if code, err := n.NewSpare(t.Context(), console, slot); code != nil || !errors.Is(err, fsm.NeedsApproval) {
+	if code, err := n.NewSpare(t.Context(), console.Unreviewed(), slot); code != nil || !errors.Is(err, fsm.NeedsApproval) {
 		t.Errorf("a new spare code: got %v, want that it is approved before it is shown", err)
 	}
 }

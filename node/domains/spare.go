@@ -72,13 +72,13 @@ type shownTo struct {
 
 // NewSpare creates a spare code for a person to write down, once that is approved. The node keeps only its digest, and nothing
 // changes before the step AddSpare. The caller clears the result.
-func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) ([]byte, error) {
-	if err := actor.InPerson(); err != nil {
+func (d *Domains) NewSpare(ctx context.Context, caller fsm.Caller, label string) ([]byte, error) {
+	if err := caller.InPerson(); err != nil {
 		return nil, err
 	}
 
 	s := d.h.State()
-	c := ceremony{Domains: d, actor: actor, slot: s.Labeled(label), backup: s.Backup}
+	c := ceremony{Domains: d, caller: caller, slot: s.Labeled(label), backup: s.Backup}
 	if _, _, err := c.authorize(ctx, s, label, Request{Step: AddSpare}); err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (d *Domains) NewSpare(ctx context.Context, actor fsm.Actor, label string) (
 	written := code.Text()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.shown[shownTo{actor, label}] = digestOf(written)
+	d.shown[shownTo{caller.Actor, label}] = digestOf(written)
 	return written, nil
 }
 
@@ -112,9 +112,9 @@ func (c ceremony) chooseSpare(ctx context.Context, s *fsm.State, token *hsm.Toke
 	case q.Step == RemoveSpare && !d.HasSpare():
 		return step{}, acts.Refuse("the key domain of slot %q has no spare code", label)
 	case q.Step == RemoveSpare:
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "Destroy the paper",
+		local.Show(c.caller, local.Consequence{Kind: local.Next, Subject: "Destroy the paper",
 			Text: "The spare code still works with earlier copies of the cluster's data"})
-		return step{do: ceremony.removeSpare, opened: true, vouches: true}, c.confirm(ctx, q, local.Keys,
+		return step{do: ceremony.removeSpare, opened: true, vouches: true}, c.confirm(q, local.Keys,
 			"If the recovery code or a required smart card is then lost, the private keys of slot "+label+" cannot reach a new backup or token")
 	}
 
@@ -129,7 +129,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	want := p.Code
 	if step == AddSpare {
 		c.mu.Lock()
-		want = c.shown[shownTo{c.actor, c.slot.Label}]
+		want = c.shown[shownTo{c.caller.Actor, c.slot.Label}]
 		why = "this is not the spare code that was shown last: compare it with your paper, or create another"
 		c.mu.Unlock()
 		if want == "" {
@@ -145,7 +145,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	switch c.spareVoucher, err = domainkey.NewVoucher(code, c.slot.Label); {
 	case err != nil:
 	case digest != want:
-		err = WrongSpare{c.around.Restores.WrongCode(c.actor, c.slot.Label, why)}
+		err = WrongSpare{c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
 	case step == Relock && c.spareVoucher.Check(d.ID, p.Lock, p.Key, p.Vouch) != nil:
 		err = acts.Refuse("the spare code does not confirm this domain, so a node may have forged it: find out who has recorded it")
 	default:
@@ -188,7 +188,7 @@ func (c ceremony) withoutSpare() *fsm.SetDomain {
 	d := c.slot.Domain
 	d.Sealed.Carried, d.Sealed.Spare = nil, fsm.SpareSeal{Set: d.Sealed.Spare.Set}
 	d.Sealed.Vouch = c.voucher.Vouch(d.ID, d.Sealed.Lock, d.Sealed.Key)
-	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.actor, Sealed: d.Sealed, Officers: map[string]fsm.Officer{}}
+	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Sealed: d.Sealed, Officers: map[string]fsm.Officer{}}
 }
 
 func (c ceremony) removeSpare(ctx context.Context) error {
@@ -244,7 +244,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := c.around.Restores.Unlock(ctx, restore.Unlocking{Actor: c.actor, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
+	if _, err := c.around.Restores.Unlock(ctx, restore.Unlocking{Caller: c.caller, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
 		return fmt.Errorf("testing the spare code of slot %q: %w", set.Slot, err)
 	}
 	if err := c.h.Apply(ctx, set, c.h.Self()); err != nil {
@@ -254,7 +254,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 	c.withdraw(set.Slot)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.shown, shownTo{c.actor, set.Slot})
+	delete(c.shown, shownTo{c.caller.Actor, set.Slot})
 	return nil
 }
 

@@ -22,7 +22,7 @@ func spareForAnotherKey(w *world) {
 func (n *node) showSpare() []byte {
 	t := n.world.t
 	t.Helper()
-	code, err := n.NewSpare(t.Context(), console, slot)
+	code, err := n.NewSpare(t.Context(), console.Unreviewed(), slot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestNewSpareCodeMustBeTypedBackByWhoSawIt(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ceremony := n.ceremony()
-			ceremony.actor = c.actor
+			ceremony.caller = c.actor.Unreviewed()
 			ceremony.spare = c.typed
 
 			_, err := ceremony.typedSpare(AddSpare)

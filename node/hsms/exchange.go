@@ -63,7 +63,9 @@ func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []
 }
 
 // List returns the overview of all HSMs. With now, all nodes query their modules first.
-func (o *HSMs) List(ctx context.Context, now bool) Overview { return o.ListFor(ctx, o.h.Self(), now) }
+func (o *HSMs) List(ctx context.Context, now bool) Overview {
+	return o.ListFor(ctx, o.h.Self().Actor, now)
+}
 
 // ListFor is List without the slots that an actor does not see.
 func (o *HSMs) ListFor(ctx context.Context, actor fsm.Actor, now bool) Overview {

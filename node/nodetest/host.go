@@ -24,7 +24,7 @@ import (
 )
 
 // Console is root at the console of the node.
-var Console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+var Console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 // Host returns node1, the only node of a real cluster. Its acts are recorded as on any node.
 func Host(t testing.TB) *acts.Host {

@@ -18,7 +18,7 @@ type late struct {
 
 func (l late) State() *fsm.State { return l.state }
 
-func (l late) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
-	index, err := l.Replica.Apply(ctx, cmd, actor)
+func (l late) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+	index, err := l.Replica.Apply(ctx, cmd, caller)
 	return index, cmp.Or[error](err, &fsm.Error{Code: fsm.Behind, Message: "done, and not seen here yet"})
 }

@@ -32,7 +32,7 @@ type DestinationSettings struct {
 }
 
 // SetDestination adds a destination for all nodes, or replaces the one with this name.
-func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name string, q DestinationSettings) (fsm.Destination, error) {
+func (m *Manager) SetDestination(ctx context.Context, caller fsm.Caller, name string, q DestinationSettings) (fsm.Destination, error) {
 	old := m.h.State().Destinations[name]
 	d, s, err := q.destination(name)
 	if err != nil {
@@ -68,7 +68,7 @@ func (m *Manager) SetDestination(ctx context.Context, actor fsm.Actor, name stri
 	}
 
 	cmd := &fsm.SetDestination{Destination: d, Replaces: q.Version}
-	if err := m.save(ctx, actor, cmd, s, &cmd.Destination.Secret); err != nil {
+	if err := m.save(ctx, caller, cmd, s, &cmd.Destination.Secret); err != nil {
 		return d, err
 	}
 	return m.h.State().Destinations[name], nil
@@ -152,6 +152,6 @@ func newSSHKey(name string) (private, public string, err error) {
 }
 
 // RemoveDestination removes a destination from all nodes. The backups in it stay.
-func (m *Manager) RemoveDestination(ctx context.Context, actor fsm.Actor, name string) error {
-	return m.apply(ctx, actor, &fsm.RemoveDestination{Name: name})
+func (m *Manager) RemoveDestination(ctx context.Context, caller fsm.Caller, name string) error {
+	return m.apply(ctx, caller, &fsm.RemoveDestination{Name: name})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 const testHostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 

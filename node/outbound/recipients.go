@@ -40,7 +40,7 @@ type RecipientSettings struct {
 }
 
 // SetRecipient adds a recipient for all nodes, or replaces the one with this name.
-func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string, q RecipientSettings) (fsm.Recipient, error) {
+func (m *Manager) SetRecipient(ctx context.Context, caller fsm.Caller, name string, q RecipientSettings) (fsm.Recipient, error) {
 	old := m.h.State().Recipients[name]
 	r, s, err := q.recipient(name)
 	if err = cmp.Or(err, checkNew("recipient", name, q.Version, old.Saved)); err != nil {
@@ -89,7 +89,7 @@ func (m *Manager) SetRecipient(ctx context.Context, actor fsm.Actor, name string
 	}
 
 	cmd := &fsm.SetRecipient{Recipient: r, Replaces: q.Version}
-	if err := m.save(ctx, actor, cmd, s, &cmd.Recipient.Secret); err != nil {
+	if err := m.save(ctx, caller, cmd, s, &cmd.Recipient.Secret); err != nil {
 		return r, err
 	}
 	return m.h.State().Recipients[name], nil
@@ -200,6 +200,6 @@ func (q RecipientSettings) readMail(r *fsm.Recipient) error {
 }
 
 // RemoveRecipient removes a recipient from all nodes.
-func (m *Manager) RemoveRecipient(ctx context.Context, actor fsm.Actor, name string) error {
-	return m.apply(ctx, actor, &fsm.RemoveRecipient{Name: name})
+func (m *Manager) RemoveRecipient(ctx context.Context, caller fsm.Caller, name string) error {
+	return m.apply(ctx, caller, &fsm.RemoveRecipient{Name: name})
 }

@@ -15,25 +15,25 @@ import (
 
 // save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
 // field to their ID.
-func (m *Manager) save(ctx context.Context, actor fsm.Actor, cmd fsm.Command, s secrets, id *string) error {
+func (m *Manager) save(ctx context.Context, caller fsm.Caller, cmd fsm.Command, s secrets, id *string) error {
 	if err := m.h.RefuseInRehearsal("uses no destinations and no recipients"); err != nil {
 		return err
 	}
 	if content := s.encode(); content != nil && *id == "" {
 		*id = idOf(content)
-		if err := m.h.State().Review(ctx, cmd, actor); err != nil { // before anything is stored
+		if err := m.h.State().Review(ctx, cmd, caller); err != nil { // before anything is stored
 			return err
 		}
 		if err := m.vault.put(content); err != nil {
 			return acts.Refuse("nothing was changed, because the secrets cannot be stored on %s: %w", m.node, err)
 		}
 	}
-	return m.apply(ctx, actor, cmd)
+	return m.apply(ctx, caller, cmd)
 }
 
 // apply returns once this node uses the new settings, so that the user can test them at once.
-func (m *Manager) apply(ctx context.Context, actor fsm.Actor, cmd fsm.Command) error {
-	index, err := m.h.Cluster.Apply(ctx, cmd, actor)
+func (m *Manager) apply(ctx context.Context, caller fsm.Caller, cmd fsm.Command) error {
+	index, err := m.h.Cluster.Apply(ctx, cmd, caller)
 	if err != nil {
 		return err
 	}

@@ -21,12 +21,12 @@ import (
 )
 
 // Activate opens a slot of this node with a code that a user has just entered. It works without a quorum.
-func (s *opener) Activate(ctx context.Context, actor fsm.Actor, label string, code []byte) error {
-	return s.ActivateSince(ctx, actor, label, code, tokens.JustNow())
+func (s *opener) Activate(ctx context.Context, caller fsm.Caller, label string, code []byte) error {
+	return s.ActivateSince(ctx, caller, label, code, tokens.JustNow())
 }
 
 // ActivateSince is Activate for a code that was entered earlier, possibly for many slots.
-func (s *opener) ActivateSince(ctx context.Context, actor fsm.Actor, label string, code []byte, entered time.Time) error {
+func (s *opener) ActivateSince(ctx context.Context, caller fsm.Caller, label string, code []byte, entered time.Time) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -54,9 +54,9 @@ func (s *opener) ActivateSince(ctx context.Context, actor fsm.Actor, label strin
 		return acts.Refuse("enter the authentication code of slot %q", label)
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
-		if err := s.login(ctx, t, code, actor.String(), entered); err != nil {
+		if err := s.login(ctx, t, code, caller.String(), entered); err != nil {
 			return err
 		}
 		return s.confirmEnteredCode(t, code)
@@ -95,7 +95,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 }
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
-func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) error {
+func (s *opener) Deactivate(ctx context.Context, caller fsm.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) 
 	defer unlock()
 
 	rec := s.recordOf(t)
-	act, err := s.deactivation(actor, rec)
+	act, err := s.deactivation(caller, rec)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) 
 
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
-		s.updateOrLog(t, func() { t.rec.ClosedBy = actor.String() })
+		s.updateOrLog(t, func() { t.rec.ClosedBy = caller.String() })
 		s.set(t, fsm.Down, waitingReason(rec), nil, "")
 		if s.h.Cluster.Status().Quorum {
 			s.report(ctx, t) // now, because the next backup must tell a restore to close the slot again
@@ -125,21 +125,21 @@ func (s *opener) Deactivate(ctx context.Context, actor fsm.Actor, label string) 
 }
 
 // CheckDeactivate returns what would stop Deactivate, for a caller that takes other steps first.
-func (s *opener) CheckDeactivate(ctx context.Context, actor fsm.Actor, label string) error {
+func (s *opener) CheckDeactivate(ctx context.Context, caller fsm.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	act, err := s.deactivation(actor, s.recordOf(t))
+	act, err := s.deactivation(caller, s.recordOf(t))
 	if err != nil {
 		return err
 	}
-	return s.h.State().Review(ctx, act.Begin(""), actor)
+	return s.h.State().Review(ctx, act.Begin(""), caller)
 }
 
 // deactivation returns the act that closes a slot. It refuses if the node stores the code, and so would open the slot again.
-func (s *opener) deactivation(actor fsm.Actor, rec seatRecord) (act acts.Act, err error) {
+func (s *opener) deactivation(caller fsm.Caller, rec seatRecord) (act acts.Act, err error) {
 	label := rec.Slot
 	if rec.Mode == fsm.Generated {
 		return act, acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
@@ -148,8 +148,8 @@ func (s *opener) deactivation(actor fsm.Actor, rec seatRecord) (act acts.Act, er
 		return act, acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
 	}
 
-	act = acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
-	if actor.Kind == fsm.ByNode { // a node may not activate slots, but closes one at the end of a restore
+	act = acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	if caller.Kind == fsm.ByNode { // a node may not activate slots, but closes one at the end of a restore
 		act.Permission = fsm.MayTendCodes
 		act.Detail += ", as before the restore"
 	}

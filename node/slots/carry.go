@@ -260,7 +260,7 @@ func (t *seat) expect(generation int) {
 // sendCarried sends the cluster what it lacks to open the token. Each refusal adds an entry to the audit log, so the next attempt
 // after a refusal waits for an hour.
 func (s *reporter) sendCarried(ctx context.Context, t *seat, c *fsm.CarrySeat) error {
-	index, err := s.h.Cluster.Apply(ctx, c, carrier)
+	index, err := s.h.Cluster.Apply(ctx, c, carrier.Unreviewed())
 	if err != nil && index > 0 && !errors.Is(err, fsm.Behind) {
 		s.mu.Lock()
 		t.carryAfter = time.Now().Add(time.Hour)

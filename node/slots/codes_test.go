@@ -98,7 +98,7 @@ func TestSchedule(t *testing.T) {
 		t.Errorf("after a day: %+v", v)
 	}
 
-	busy := m.h.Jobs.Start("import", "slot/auto", nodetest.Console, func(ctx context.Context, _ *acts.Progress) error { <-ctx.Done(); return ctx.Err() })
+	busy := m.h.Jobs.Start("import", "slot/auto", nodetest.Console.Actor, func(ctx context.Context, _ *acts.Progress) error { <-ctx.Done(); return ctx.Err() })
 	month := begun.Add(30 * 24 * time.Hour)
 	m.tendOnce(t.Context(), month)
 	if !bytes.Equal(code, m.stored("auto")) {
@@ -121,7 +121,7 @@ func TestSchedule(t *testing.T) {
 	}
 
 	entry := m.h.State().Audit[len(m.h.State().Audit)-1]
-	if entry.Act != "slot.rotate" || entry.Actor != m.h.Self() {
+	if entry.Act != "slot.rotate" || entry.Actor != m.h.Self().Actor {
 		t.Errorf("the last audit entry is %+v", entry)
 	}
 }

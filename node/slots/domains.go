@@ -19,7 +19,7 @@ import (
 // Domains are the ceremonies that belong to the creation of a token in a key domain: see package domains.
 type Domains interface {
 	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, fsm.Officer, error)
-	Enter(ctx context.Context, actor fsm.Actor, slot string, officer []byte) error
+	Enter(ctx context.Context, caller fsm.Caller, slot string, officer []byte) error
 }
 
 // planDomain marks the act create if its new token is to be in a key domain, and refuses a domain that the token cannot have. back
@@ -61,7 +61,7 @@ func (e outsideDomain) Error() string {
 
 // undoWithoutDomain removes a new slot from this node if its module cannot keep a key domain. The test for that needs an open token, so
 // planDomain cannot refuse the first one of a module. In all other cases, it returns failure.
-func (s *Slots) undoWithoutDomain(ctx context.Context, actor fsm.Actor, mod *hsm.Module, label string, failure error) error {
+func (s *Slots) undoWithoutDomain(ctx context.Context, caller fsm.Caller, mod *hsm.Module, label string, failure error) error {
 	if s.around.NoDomain == nil || s.h.State().Labeled(label).Domain.ID != "" {
 		return failure
 	}
@@ -71,7 +71,7 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, actor fsm.Actor, mod *hsm
 		return failure
 	}
 
-	left, err := s.Remove(ctx, actor, label, false)
+	left, err := s.Remove(ctx, caller, label, false)
 	if err != nil {
 		return fmt.Errorf("%w. The module cannot keep a domain: %s. Removing the slot again has failed: %v", failure, obstacle, err)
 	}

@@ -17,12 +17,12 @@ import (
 
 // lacksTakenToken reports whether another node has taken over the token that n names, and this node's HSM does not show it. The module must
 // have the same name there, so that a software token never stands in for an HSM.
-func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, actor fsm.Actor, n NewSlot) (bool, error) {
+func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, caller fsm.Caller, n NewSlot) (bool, error) {
 	if len(takenOverOn(s.h.State().Slots[n.Label], mod.Name(), n.Serial)) == 0 {
 		return false, nil
 	}
 
-	_, err := s.findExistingToken(ctx, mod, actor, n)
+	_, err := s.findExistingToken(ctx, mod, caller, n)
 	if errors.Is(err, errNoSuchToken) {
 		return true, nil
 	}
@@ -83,13 +83,13 @@ func (s *table) IsOpenWith(label string, code []byte) (bool, error) {
 }
 
 // showExtension tells the review of a takeover what the other selected nodes get. The cluster cannot, because it knows no key of the token yet.
-func (s *Slots) showExtension(ctx context.Context, n NewSlot) {
+func (s *Slots) showExtension(caller fsm.Caller, n NewSlot) {
 	_, exists := s.h.State().Slots[n.Label]
 	if !n.OrNew || exists || n.Mode == fsm.Manual {
 		return
 	}
 
-	local.Show(ctx, local.Consequence{Kind: local.Access, Subject: "Root on any other selected node",
+	local.Show(caller, local.Consequence{Kind: local.Access, Subject: "Root on any other selected node",
 		Text: "Can use the keys that reach its token at any time, because that node stores the authentication code too"})
 }
 

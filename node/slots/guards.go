@@ -13,12 +13,12 @@ import (
 )
 
 // Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.
-func (s *Slots) Admit(ctx context.Context, actor fsm.Actor, label, node string) (fsm.Seat, error) {
+func (s *Slots) Admit(ctx context.Context, caller fsm.Caller, label, node string) (fsm.Seat, error) {
 	c := &fsm.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
 	if c.Serial == "" {
 		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
-	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
+	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
 		return fsm.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil
@@ -51,20 +51,20 @@ func Guests(s *fsm.State, label string) (list []Guest) {
 }
 
 // SetPartition sets the display name, the uses and the accounts of a slot.
-func (s *Slots) SetPartition(ctx context.Context, actor fsm.Actor, c *fsm.SetPartition) (fsm.Partition, error) {
-	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
+func (s *Slots) SetPartition(ctx context.Context, caller fsm.Caller, c *fsm.SetPartition) (fsm.Partition, error) {
+	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
 		return fsm.Partition{}, err
 	}
 	return s.h.State().Slots[c.Slot].Partition, nil
 }
 
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
-func (s *Slots) SetLevel(ctx context.Context, actor fsm.Actor, label, node string, level int) (fsm.Seat, error) {
+func (s *Slots) SetLevel(ctx context.Context, caller fsm.Caller, label, node string, level int) (fsm.Seat, error) {
 	c := &fsm.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
 	if c.Serial == "" {
 		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
-	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
+	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
 		return fsm.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil

@@ -48,7 +48,7 @@ type inspectionKey struct{ token, actor string }
 const maxNamed = 5
 
 // Inspect logs in to an existing token once, counts its keys, and logs out again.
-func (s *Slots) Inspect(ctx context.Context, actor fsm.Actor, t ExistingToken) (Inspection, error) {
+func (s *Slots) Inspect(ctx context.Context, caller fsm.Caller, t ExistingToken) (Inspection, error) {
 	defer clear(t.Code)
 	n := NewSlot{Label: strings.TrimSpace(t.Label), Module: t.Module, Serial: t.Serial, Code: t.Code}
 	if n.Serial == "" {
@@ -69,21 +69,21 @@ func (s *Slots) Inspect(ctx context.Context, actor fsm.Actor, t ExistingToken) (
 		return Inspection{}, acts.Refusing(err)
 	}
 
-	ctx = fsm.WithReviewer(ctx, nil) // the review of a form is about the takeover that follows
+	caller.Reviewer = nil // the review of a form is about the takeover that follows
 	if t.OrNew {
-		if lacks, err := s.lacksTakenToken(ctx, mod, actor, n); lacks || err != nil {
+		if lacks, err := s.lacksTakenToken(ctx, mod, caller, n); lacks || err != nil {
 			return Inspection{}, err
 		}
 	}
 
-	rec := seatRecord{Slot: n.Label, Module: mod.Name(), By: actor}
-	if err := s.resolveToken(ctx, mod, &rec, n); err != nil {
+	rec := seatRecord{Slot: n.Label, Module: mod.Name(), By: caller.Actor}
+	if err := s.resolveToken(ctx, caller, mod, &rec, n); err != nil {
 		return Inspection{}, err
 	}
 
 	var found Inspection
 	var from []string
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.try-code", Object: "slot/" + n.Label,
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.try-code", Object: "slot/" + n.Label,
 		Detail: fmt.Sprintf("token %s on node %s, to count its keys before a takeover", rec.Serial, s.h.Name())}
 	err = s.h.Acts.Do(ctx, act, func() (err error) {
 		found, from, err = s.countKeys(ctx, mod, rec, n.Code)
@@ -98,7 +98,7 @@ func (s *Slots) Inspect(ctx context.Context, actor fsm.Actor, t ExistingToken) (
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.inspections[inspectionKey{rec.token(), actor.String()}] = found
+	s.inspections[inspectionKey{rec.token(), caller.String()}] = found
 	return found, nil
 }
 
@@ -155,14 +155,14 @@ func checkOriginAccess(s *fsm.State, node string, rec seatRecord, from []string)
 }
 
 // showInspection adds to the review of a takeover how many keys can be copied, if its author has had them counted.
-func (s *Slots) showInspection(ctx context.Context, rec seatRecord) {
+func (s *Slots) showInspection(caller fsm.Caller, rec seatRecord) {
 	s.mu.Lock()
 	found := s.inspections[inspectionKey{rec.token(), rec.By.String()}]
 	s.mu.Unlock()
 
 	if found.Keys > 0 {
 		count := fmt.Sprintf("%d of %s can be copied", found.Copyable, acts.Plural(found.Keys, "key"))
-		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: count, Text: found.outlook()})
+		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: count, Text: found.outlook()})
 	}
 }
 

@@ -49,7 +49,7 @@ func (r *seatRecord) isKept() bool { return r.Mode == fsm.Manual && r.Code != ni
 func (r *seatRecord) opensAutomatically() bool { return r.Mode == fsm.Generated || r.isKept() }
 
 // setKept switches to kept mode. The token checks the code once.
-func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []byte) error {
+func (s *changer) setKept(ctx context.Context, caller fsm.Caller, t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	switch {
 	case rec.Mode != fsm.Manual:
@@ -58,7 +58,7 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 		return acts.Refuse("enter the current authentication code of slot %q", rec.Slot)
 	}
 
-	return s.switchMode(ctx, actor, rec.Slot, Kept, "", func() error {
+	return s.switchMode(ctx, caller, rec.Slot, Kept, "", func() error {
 		mod, err := s.around.Module(rec.Module)
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func (s *changer) setKept(ctx context.Context, actor fsm.Actor, t *seat, code []
 		}
 
 		// Pass the current time, because even a module that has just started may have cached the old code.
-		if err := s.login(ctx, t, code, actor.String(), time.Now()); err != nil {
+		if err := s.login(ctx, t, code, caller.String(), time.Now()); err != nil {
 			return err
 		}
 		return s.keepAndReport(ctx, t, code)

@@ -212,7 +212,7 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 
 // noticeDeleted restarts a module that still shows a token with the label of a new slot, although the HSM's own tool has deleted that
 // token.
-func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor fsm.Actor, label string) error {
+func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, caller fsm.Caller, label string) error {
 	shows := func(info hsm.Info) bool {
 		return slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label })
 	}
@@ -223,7 +223,7 @@ func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor fsm.Ac
 	if now, err := mod.Fresh(ctx); err != nil || shows(now) {
 		return err
 	}
-	reload := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
+	reload := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
 		Detail: "module " + mod.Name() + ", to notice that the token was deleted"}
 	return s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
 }
@@ -268,11 +268,11 @@ func (s *Slots) checkTakeBack(kept seatRecord, n NewSlot) error {
 }
 
 // showRefusedCode adds to the review that taking a token back tries a code which it has refused.
-func showRefusedCode(ctx context.Context, kept seatRecord) {
+func showRefusedCode(caller fsm.Caller, kept seatRecord) {
 	if !kept.Refused {
 		return
 	}
-	local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "Token " + kept.Serial,
+	local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "Token " + kept.Serial,
 		Text: "It has refused the stored code, which is now tried once more: a wrong code uses up an attempt, and can lock the token. " +
 			"If it was locked, unlock it first. If another program has changed the code, choose the token by its serial number instead"})
 }

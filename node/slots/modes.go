@@ -15,7 +15,7 @@ import (
 )
 
 // ChangeCode replaces the code of a manual slot. The token checks the old one, once.
-func (s *changer) ChangeCode(ctx context.Context, actor fsm.Actor, label string, old, code []byte) error {
+func (s *changer) ChangeCode(ctx context.Context, caller fsm.Caller, label string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
 	t, unlock, err := s.lockCode(ctx, label)
@@ -42,7 +42,7 @@ func (s *changer) ChangeCode(ctx context.Context, actor fsm.Actor, label string,
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.changeManual(ctx, t, old, code) })
 }
 
@@ -90,7 +90,7 @@ func (e SameModeError) Error() string {
 // For generated mode, code is ignored. A slot that is already in that mode gets a new code if its stored one was refused.
 // For manual mode, code is the new code, and old is needed only if the stored code is no longer the token's.
 // A shared slot can be switched with old, too: if another program has changed the code, the custodians cannot open the token.
-func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode string, old, code []byte) error {
+func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
 	if mode != fsm.Generated && mode != fsm.Manual && mode != Kept {
@@ -106,9 +106,9 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 	rec := s.recordOf(t)
 	switch {
 	case mode == Kept:
-		return s.setKept(ctx, actor, t, old)
+		return s.setKept(ctx, caller, t, old)
 	case mode == fsm.Manual && rec.isKept() && len(code) == 0: // users already know the code
-		return s.switchMode(ctx, actor, label, mode, "", func() error {
+		return s.switchMode(ctx, caller, label, mode, "", func() error {
 			err := s.setStored(t, nil)
 			if err == nil {
 				s.report(ctx, t)
@@ -145,7 +145,7 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 		return err
 	}
 
-	return s.switchMode(ctx, actor, label, mode, "", func() error {
+	return s.switchMode(ctx, caller, label, mode, "", func() error {
 		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
@@ -154,11 +154,11 @@ func (s *changer) SetMode(ctx context.Context, actor fsm.Actor, label, mode stri
 }
 
 // switchMode runs f as the audited act that changes the mode of a slot. more is appended to the act's detail.
-func (s *changer) switchMode(ctx context.Context, actor fsm.Actor, label, mode, more string, f func() error) error {
-	begin := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
+func (s *changer) switchMode(ctx context.Context, caller fsm.Caller, label, mode, more string, f func() error) error {
+	begin := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
 		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
 	begin.Mode, begin.Kept = clusterMode(mode)
-	return s.h.Acts.DoAs(ctx, actor, begin, f)
+	return s.h.Acts.DoAs(ctx, caller, begin, f)
 }
 
 // toGenerated stores a new code as pending, sets it on the token, and then makes it current. The caller holds t.changing.

@@ -108,14 +108,14 @@ func checkMode(slot fsm.Slot, n NewSlot) error {
 // Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
 // and discarded, so that nobody can use it to reset the user PIN. In a key domain, the SO PIN is kept instead, encrypted for the
 // backup key.
-func (s *Slots) Create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
+func (s *Slots) Create(ctx context.Context, caller fsm.Caller, n NewSlot) error {
 	defer clear(n.Code)
 	n.Label = strings.TrimSpace(n.Label)
-	return s.h.Jobs.Run(ctx, "create", "slot/"+n.Label, actor, func(ctx context.Context) error {
+	return s.h.Jobs.Run(ctx, "create", "slot/"+n.Label, caller.Actor, func(ctx context.Context) error {
 		if len(n.Uses) > 0 && s.h.State().Labeled(n.Label).Label == "" {
-			return s.createWithUses(ctx, actor, n)
+			return s.createWithUses(ctx, caller, n)
 		}
-		return s.create(ctx, actor, n)
+		return s.create(ctx, caller, n)
 	})
 }
 
@@ -128,14 +128,14 @@ func (s *Slots) asJob(ctx context.Context, mod *hsm.Module, stage string) contex
 }
 
 // create is Create without the allowed purposes.
-func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
+func (s *Slots) create(ctx context.Context, caller fsm.Caller, n NewSlot) error {
 	mod, err := s.moduleFor(ctx, n)
 	if err != nil {
 		return err
 	}
 
 	if n.OrNew {
-		lacks, err := s.lacksTakenToken(ctx, mod, actor, n)
+		lacks, err := s.lacksTakenToken(ctx, mod, caller, n)
 		if err != nil {
 			return err
 		}
@@ -145,11 +145,11 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 		}
 	}
 
-	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
+	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: caller.Actor, Sync: n.Sync}
 	if err := fsm.CheckLabel(n.Label); err != nil {
 		return acts.Refusing(err)
 	}
-	if err := s.noticeDeleted(ctx, mod, actor, n.Label); err != nil {
+	if err := s.noticeDeleted(ctx, mod, caller, n.Label); err != nil {
 		return err
 	}
 
@@ -163,19 +163,19 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 			return err
 		}
 		n.Serial, rec.Serial, rec.MinCode, rec.MaxCode = "", kept.Serial, kept.MinCode, kept.MaxCode
-		showRefusedCode(ctx, kept)
-	} else if err := s.resolveToken(ctx, mod, &rec, n); err != nil {
+		showRefusedCode(caller, kept)
+	} else if err := s.resolveToken(ctx, caller, mod, &rec, n); err != nil {
 		return err
 	}
 
-	if err := s.checkGuards(ctx, mod, rec, n, back); err != nil {
+	if err := s.checkGuards(ctx, caller, mod, rec, n, back); err != nil {
 		return err
 	}
 
-	s.showNoSeal(ctx, mod, rec)
-	s.showExtension(ctx, n)
-	s.showInspection(ctx, rec)
-	if s.showImmediateCopy(ctx, rec) {
+	s.showNoSeal(caller, mod, rec)
+	s.showExtension(caller, n)
+	s.showInspection(caller, rec)
+	if s.showImmediateCopy(caller, rec) {
 		n.SendKeys = true
 	}
 
@@ -186,19 +186,19 @@ func (s *Slots) create(ctx context.Context, actor fsm.Actor, n NewSlot) error {
 
 	switch {
 	case back:
-		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.takeBack(s.asJob(ctx, mod, loggingIn), mod, kept, rec, n) })
+		return s.runAdoption(ctx, caller, create, rec, n, func(rec seatRecord) error { return s.takeBack(s.asJob(ctx, mod, loggingIn), mod, kept, rec, n) })
 	case n.Serial != "":
-		return s.runAdoption(ctx, create, rec, n, func(rec seatRecord) error { return s.adopt(s.asJob(ctx, mod, loggingIn), mod, rec, n) })
+		return s.runAdoption(ctx, caller, create, rec, n, func(rec seatRecord) error { return s.adopt(s.asJob(ctx, mod, loggingIn), mod, rec, n) })
 	}
 
-	err = s.h.Acts.DoAs(ctx, actor, create, func() error {
+	err = s.h.Acts.DoAs(ctx, caller, create, func() error {
 		if err := s.checkTakenCode(ctx, mod.Name(), n); err != nil {
 			return err
 		}
 		return s.initialize(s.asJob(ctx, mod, "Creating the token"), mod, rec, n.Code, create.Domain)
 	})
 	if _, outside := errors.AsType[outsideDomain](err); outside {
-		return s.undoWithoutDomain(ctx, actor, mod, n.Label, err)
+		return s.undoWithoutDomain(ctx, caller, mod, n.Label, err)
 	}
 	return err
 }
@@ -229,10 +229,10 @@ func (s *Slots) moduleFor(ctx context.Context, n NewSlot) (*hsm.Module, error) {
 
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
 // backup still opens it.
-func (s *Slots) Reclaim(ctx context.Context, actor fsm.Actor, n NewSlot) error {
+func (s *Slots) Reclaim(ctx context.Context, caller fsm.Caller, n NewSlot) error {
 	n.Mode = fsm.Generated
 	n.reclaimed = true
-	return s.Create(ctx, actor, n)
+	return s.Create(ctx, caller, n)
 }
 
 // createAct returns the act that creates a seat. back says that only the node knows the code of its token.
@@ -244,7 +244,7 @@ func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 	if back {
 		detail += ", whose authentication code only the node has stored"
 	}
-	create := acts.Act{Actor: rec.By, Permission: fsm.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
+	create := acts.Act{Permission: fsm.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
 	create.Mode, create.Kept = clusterMode(rec.Mode)
 	create.Module = rec.Module
 	create.Token = rec.Serial
@@ -253,12 +253,12 @@ func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 }
 
 // checkGuards refuses an authentication or synchronization mode that a new seat cannot have, or that lacks a confirmation.
-func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
+func (s *Slots) checkGuards(ctx context.Context, caller fsm.Caller, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
 	r := returnOf(s.h.State(), s.h.Name(), NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial}, back)
 	if err := s.checkSync(n, r.Sync); err != nil {
 		return err
 	}
-	if err := s.checkCustody(ctx, n, back || n.reclaimed || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
+	if err := s.checkCustody(caller, n, back || n.reclaimed || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
 		return err
 	}
 	if n.Serial == "" || n.Mode != fsm.Generated {
@@ -272,9 +272,9 @@ func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord
 }
 
 // showNoSeal tells the review that a new token will not follow the settings of its slot. The cluster learns that only with the seat.
-func (s *Slots) showNoSeal(ctx context.Context, mod *hsm.Module, rec seatRecord) {
+func (s *Slots) showNoSeal(caller fsm.Caller, mod *hsm.Module, rec seatRecord) {
 	if s.h.State().Labeled(rec.Slot).Sync.Seal && mod.Token(rec.Serial).Profile().NoSeal {
-		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "The token of " + s.h.Name(),
+		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "The token of " + s.h.Name(),
 			Text: "Its keys stay extractable despite the settings of the slot, because its HSM does not enforce CKA_EXTRACTABLE."})
 	}
 }
@@ -308,7 +308,7 @@ func (s *Slots) checkLabelFree(label string) error {
 // checkCustody requires a confirmation before this node stores a code that users have, or opens a slot alone that people must open on
 // other nodes. If an approval policy covers that, it refuses: the user has to create the slot in manual mode, and then request the
 // switch. same says that the token returns with its earlier mode and code, so there is no switch to approve.
-func (s *Slots) checkCustody(ctx context.Context, n NewSlot, same bool) error {
+func (s *Slots) checkCustody(caller fsm.Caller, n NewSlot, same bool) error {
 	if n.Mode == fsm.Manual {
 		return nil
 	}
@@ -352,7 +352,7 @@ func (s *Slots) checkCustody(ctx context.Context, n NewSlot, same bool) error {
 			Text: "Can use the keys of token " + n.Serial + " at any time, because the node stores its authentication code"})
 	}
 
-	return local.Confirm(ctx, list...)
+	return local.Confirm(caller, list...)
 }
 
 // guardedOn lists the other nodes on which the slot is not in generated mode, by name.
@@ -441,13 +441,13 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 
 // showImmediateCopy adds to the review that the keys of an existing token would be copied immediately, and reports whether it has. The
 // review cannot list them, because only the act logs in to the token.
-func (s *Slots) showImmediateCopy(ctx context.Context, rec seatRecord) bool {
+func (s *Slots) showImmediateCopy(caller fsm.Caller, rec seatRecord) bool {
 	to := GoAtOnce(s.h.State(), rec.Slot, s.h.Name(), rec.Serial)
 	if rec.Serial == "" || len(to) == 0 {
 		return false
 	}
 
-	return local.Show(ctx, local.Consequence{Kind: local.Access, Subject: "Nodes " + coverage.ListOf(to),
+	return local.Show(caller, local.Consequence{Kind: local.Access, Subject: "Nodes " + coverage.ListOf(to),
 		Text: fmt.Sprintf("Any keys of token %s are copied there at once, because slot %s is synchronized automatically. "+
 			"To release them one by one, first change the key synchronization of the slot", rec.Serial, rec.Slot)})
 }

@@ -26,8 +26,8 @@ func (s *Slots) UsesObstacle(actor fsm.Actor) string {
 
 // createWithUses creates a slot, and sets its allowed purposes. It checks the purposes first, because the creation of a token cannot
 // be undone.
-func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) error {
-	if why := s.UsesObstacle(actor); why != "" {
+func (s *Slots) createWithUses(ctx context.Context, caller fsm.Caller, n NewSlot) error {
+	if why := s.UsesObstacle(caller.Actor); why != "" {
 		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
 	}
 
@@ -37,19 +37,19 @@ func (s *Slots) createWithUses(ctx context.Context, actor fsm.Actor, n NewSlot) 
 		}
 	}
 
-	if err := s.create(ctx, actor, n); err != nil {
+	if err := s.create(ctx, caller, n); err != nil {
 		return err
 	}
 	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought the purposes of its earlier slot
 		return nil
 	}
-	return s.setFirstUses(ctx, actor, n.Label, n.Uses)
+	return s.setFirstUses(ctx, caller, n.Label, n.Uses)
 }
 
 // setFirstUses sets the allowed purposes of a new slot. Another node that creates the slot at the same time may set the same ones first.
-func (s *Slots) setFirstUses(ctx context.Context, actor fsm.Actor, label string, uses []string) error {
+func (s *Slots) setFirstUses(ctx context.Context, caller fsm.Caller, label string, uses []string) error {
 	uses = slices.Compact(slices.Sorted(slices.Values(uses)))
-	_, err := s.SetPartition(ctx, actor, &fsm.SetPartition{Slot: label, Uses: uses, Accounts: fsm.AllAccounts, Replaces: new(uint64)})
+	_, err := s.SetPartition(ctx, caller, &fsm.SetPartition{Slot: label, Uses: uses, Accounts: fsm.AllAccounts, Replaces: new(uint64)})
 
 	current := slices.Sorted(slices.Values(s.h.State().Slots[label].Partition.Uses))
 	if err == nil || (errors.Is(err, fsm.Changed) && slices.Equal(current, uses)) {

@@ -22,7 +22,7 @@ var errOrigins = acts.Refuse("the token has keys of other slots, so the action h
 const maxAttempts = 5
 
 // runAdoption runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
-func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
+func (s *Slots) runAdoption(ctx context.Context, caller fsm.Caller, create *fsm.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
 	requested := s.requested(rec)
 	// Start with the keys that the earlier attempt found, so that the act is the one that was approved. Check the confirmation before
@@ -38,7 +38,7 @@ func (s *Slots) runAdoption(ctx context.Context, create *fsm.BeginAct, rec seatR
 	for attempt := range maxAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
 		create.From = fsm.ListOf(rec.From...)
-		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
+		if err = s.h.Acts.DoAs(ctx, caller, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
 			if attempt > 0 {
 				return s.explainRetry(err, requested)
 			}

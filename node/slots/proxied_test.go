@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
@@ -19,8 +19,8 @@ func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
 		}
 
 		mod := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), behind...))
-		ctx, review := local.Collect(t.Context())
-		if err := new(Slots).resolveToken(ctx, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: fsm.Generated}); err != nil {
+		caller, review := nodetest.Consenting(nodetest.Console)
+		if err := new(Slots).resolveToken(t.Context(), caller, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: fsm.Generated}); err != nil {
 			t.Fatal(err)
 		}
 

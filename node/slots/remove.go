@@ -79,7 +79,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	}
 
 	if len(list) > 0 {
-		for i, id := range state.LossesInTurn(list[0].act(fsm.Actor{}), nodes) {
+		for i, id := range state.LossesInTurn(list[0].act(), nodes) {
 			list[i].Loss = id
 		}
 	}
@@ -306,16 +306,16 @@ func someKeys(keys []coverage.KeyName) string {
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, ctx must have their ID.
 // confirmed accepts them whatever they are.
-func (s *Slots) Remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
-	l, err := s.remove(ctx, actor, label, confirmed)
+func (s *Slots) Remove(ctx context.Context, caller fsm.Caller, label string, confirmed bool) (Leaving, error) {
+	l, err := s.remove(ctx, caller, label, confirmed)
 	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copies, so preview the losses again
-		return s.remove(ctx, actor, label, confirmed)
+		return s.remove(ctx, caller, label, confirmed)
 	}
 	return l, err
 }
 
 // remove makes one attempt at Remove.
-func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) remove(ctx context.Context, caller fsm.Caller, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return Leaving{}, err
@@ -331,20 +331,20 @@ func (s *Slots) remove(ctx context.Context, actor fsm.Actor, label string, confi
 	state := s.h.State() // the act must name the keys of the same state in which their ID is checked
 	l := s.leavingOf(state, s.h.Name(), rec)
 	l.Delete = s.deleteCommand(rec)
-	remove := l.act(actor)
+	remove := l.act()
 	if !confirmed {
-		if ctx, err = s.h.ConfirmLoss(ctx, state, remove, actor, Unconfirmed(l)); err != nil {
+		if caller, err = s.h.ConfirmLoss(ctx, state, remove, caller, Unconfirmed(l)); err != nil {
 			return l, err
 		}
 	}
-	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
+	return l, s.h.Acts.DoAs(ctx, caller, remove, func() error { return s.leave(ctx, t, rec) })
 }
 
 // act returns the first record of the removal.
-func (l Leaving) act(actor fsm.Actor) *fsm.BeginAct {
+func (l Leaving) act() *fsm.BeginAct {
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
-	remove := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
+	remove := acts.Act{Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
 	remove.Keys = fsm.ListOf(l.lost()...)
 	remove.Offline = fsm.ListOf(l.Offline...)
 	return remove

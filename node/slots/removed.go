@@ -133,10 +133,10 @@ func (s *Slots) Removed(label string) []Removed {
 }
 
 // Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
-func (s *Slots) Forget(ctx context.Context, actor fsm.Actor, label string, confirmed bool) ([]Removed, error) {
+func (s *Slots) Forget(ctx context.Context, caller fsm.Caller, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
 	forget := &fsm.ForgetSlot{Slot: label}
-	if err := s.h.State().Review(ctx, forget, actor); err != nil {
+	if err := s.h.State().Review(ctx, forget, caller); err != nil {
 		return nil, err
 	}
 
@@ -147,7 +147,7 @@ func (s *Slots) Forget(ctx context.Context, actor fsm.Actor, label string, confi
 		return nil, err
 	}
 
-	if _, err := s.h.Cluster.Apply(ctx, forget, actor); err != nil {
+	if _, err := s.h.Cluster.Apply(ctx, forget, caller); err != nil {
 		return nil, err
 	}
 	return list, nil

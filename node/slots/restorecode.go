@@ -20,15 +20,15 @@ import (
 // RestoreCode takes what opens a token from a verified backup of this node. from is the backup's record of the token, and then is the
 // replicated state in the backup. The stored code is replaced only by one that the token accepts. For a shared code, the slot
 // afterwards waits for its custodians.
-func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup string, from Secret, then *fsm.State) error {
+func (s *changer) RestoreCode(ctx context.Context, caller fsm.Caller, backup string, from Secret, then *fsm.State) error {
 	if err := s.h.Member(); err != nil { // the slots of a removed node stay closed
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
-		recalled := s.recallFrom(ctx, actor, from.Slot, then)
+		recalled := s.recallFrom(ctx, caller.Actor, from.Slot, then)
 		t, unlock, err := s.lock(ctx, from.Slot)
 		if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (s *changer) RestoreCode(ctx context.Context, actor fsm.Actor, backup strin
 		case s.IsOpen(from.Slot) && !rec.Refused:
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
-			err = s.takeCode(ctx, t, actor, from, since)
+			err = s.takeCode(ctx, t, caller.Actor, from, since)
 		case recalled && from.Mode == fsm.Shared: // the rebuilt record has the shares
 			err = s.save(rec)
 		case from.Mode == fsm.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
@@ -125,7 +125,7 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot fsm.Slot) (rec seat
 	}
 
 	return seatRecord{Slot: slot.Label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
-		By: s.h.Self(), MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
+		By: s.h.Self().Actor, MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
 		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == fsm.Generated}, true, nil
 }
 

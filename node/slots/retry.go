@@ -16,7 +16,7 @@ import (
 
 // RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody
 // could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
-func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) error {
+func (s *changer) RetryCode(ctx context.Context, caller fsm.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -25,7 +25,7 @@ func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) 
 	rec := s.recordOf(t)
 	if !rec.Refused || !rec.opensAutomatically() {
 		unlock()
-		return s.TryCode(ctx, actor, label)
+		return s.TryCode(ctx, caller, label)
 	}
 	defer unlock()
 
@@ -36,9 +36,9 @@ func (s *changer) RetryCode(ctx context.Context, actor fsm.Actor, label string) 
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
 		Detail: "node " + s.h.Name() + "; once more, although the token has refused it"}
-	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, actor) })
+	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, caller.Actor) })
 }
 
 // retry tries the stored code, or both stored codes after an interrupted change. The record stays marked as refused until the token

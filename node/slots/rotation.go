@@ -26,7 +26,7 @@ const (
 
 // Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
 // programs survive with most modules, but not with all.
-func (s *changer) Rotate(ctx context.Context, actor fsm.Actor, label string) error {
+func (s *changer) Rotate(ctx context.Context, caller fsm.Caller, label string) error {
 	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (s *changer) Rotate(ctx context.Context, actor fsm.Actor, label string) err
 	if err := s.checkCanRotate(t); err != nil {
 		return err
 	}
-	act := acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.rotate(ctx, t) })
 }
 
@@ -80,7 +80,7 @@ func (s *changer) rotate(ctx context.Context, t *seat) error {
 }
 
 // TryCode tries the stored code of a slot once, to detect a change by another program before a restart leaves the slot closed.
-func (s *changer) TryCode(ctx context.Context, actor fsm.Actor, label string) error {
+func (s *changer) TryCode(ctx context.Context, caller fsm.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (s *changer) TryCode(ctx context.Context, actor fsm.Actor, label string) er
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.tryStored(ctx, t) })
 }
 
@@ -124,13 +124,13 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 }
 
 // SetRotation sets the days after which nodes replace the generated codes of a slot; 0 means never.
-func (s *changer) SetRotation(ctx context.Context, actor fsm.Actor, label string, days int) error {
+func (s *changer) SetRotation(ctx context.Context, caller fsm.Caller, label string, days int) error {
 	slot := s.h.State().Slots[label]
 	if same := coverage.SameTokens(slot); days > 0 && len(same) > 0 && len(same) == len(slot.Seats) {
 		first := same.Groups()[0]
 		return OwnCode(label, first[0], first[1:])
 	}
-	return s.h.Apply(ctx, &fsm.SetRotation{Slot: label, Days: days}, actor)
+	return s.h.Apply(ctx, &fsm.SetRotation{Slot: label, Days: days}, caller)
 }
 
 // Tend tries stored codes daily, rotates generated codes that are due, and wipes expired codes that were kept for custodians.

@@ -27,7 +27,7 @@ func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.Min
 
 // OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
 // a change, codes has two entries, the newer first; each is tried once.
-func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, custodians int, codes []SharedCode, entered time.Time) error {
+func (s *sharer) OpenShared(ctx context.Context, caller fsm.Caller, label string, custodians int, codes []SharedCode, entered time.Time) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 	}
 
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
-	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
+	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		for i, c := range codes {
 			code, err := c.of(rec)
@@ -52,7 +52,7 @@ func (s *sharer) OpenShared(ctx context.Context, actor fsm.Actor, label string, 
 				return err
 			}
 
-			err = s.login(ctx, t, code, actor.String(), entered)
+			err = s.login(ctx, t, code, caller.String(), entered)
 			clear(code)
 			if err == nil {
 				return s.confirmSharedCode(t, c.Generation)
@@ -94,7 +94,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 
 // SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
 // that of an older generation. codes holds the new code, followed by the older one in the last case.
-func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string, p fsm.Split, codes []SharedCode) error {
+func (s *sharer) SwitchShared(ctx context.Context, caller fsm.Caller, label string, p fsm.Split, codes []SharedCode) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (s *sharer) SwitchShared(ctx context.Context, actor fsm.Actor, label string
 
 	detail := fmt.Sprintf("to shared, generation %d, node %s, by %d custodians", p.Generation, s.h.Name(), p.Threshold)
 	// The security officer decided on the mode when publishing the split; custodians carry it out.
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
+	return s.h.Acts.Do(ctx, acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
 		return s.toShared(ctx, t, p, old, code)
 	})
 }
@@ -174,7 +174,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code [
 }
 
 // LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
-func (s *sharer) LeaveShared(ctx context.Context, actor fsm.Actor, label string, custodians int, now SharedCode, mode string, code []byte) error {
+func (s *sharer) LeaveShared(ctx context.Context, caller fsm.Caller, label string, custodians int, now SharedCode, mode string, code []byte) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func (s *sharer) LeaveShared(ctx context.Context, actor fsm.Actor, label string,
 	}
 	defer clear(old)
 
-	return s.switchMode(ctx, actor, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
+	return s.switchMode(ctx, caller, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
 		if mode == fsm.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
@@ -290,7 +290,7 @@ func (s *table) wipeExpiredCodes(now time.Time) {
 const preparedLife = time.Hour
 
 // Prepare verifies the current code of a manual slot and keeps it in memory for up to an hour, so that custodians can replace it.
-func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, code []byte) error {
+func (s *sharer) Prepare(ctx context.Context, caller fsm.Caller, label string, code []byte) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -314,12 +314,12 @@ func (s *sharer) Prepare(ctx context.Context, actor fsm.Actor, label string, cod
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
 			return acts.Refuse("that is not the authentication code with which slot %q was activated; it was not tried on the token", label)
 		} else if !held {
-			if err := s.login(ctx, t, code, actor.String(), tokens.JustNow()); err != nil {
+			if err := s.login(ctx, t, code, caller.String(), tokens.JustNow()); err != nil {
 				return err
 			}
 		}

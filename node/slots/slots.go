@@ -331,7 +331,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 }
 
 // resolveToken finds the token for a new seat, stores its code lengths in rec, and checks the given code.
-func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
+func (s *Slots) resolveToken(ctx context.Context, caller fsm.Caller, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
 	info, err := mod.Info(ctx)
 	if err != nil {
 		return err
@@ -348,7 +348,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 	}
 
 	if n.Serial != "" {
-		t, err := s.findExistingToken(ctx, mod, rec.By, n)
+		t, err := s.findExistingToken(ctx, mod, caller, n)
 		if err != nil {
 			return err
 		}
@@ -389,7 +389,7 @@ func (s *Slots) resolveToken(ctx context.Context, mod *hsm.Module, rec *seatReco
 		return acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
 	}
 
-	showChosenHSM(ctx, mod, t)
+	showChosenHSM(caller, mod, t)
 	if mod.Profile().OneToken != "" { // the module's only token keeps its label, so its address is known in advance
 		if err := s.checkUnused(mod.Name(), hsm.Address(t.Number, t.Label)); err != nil {
 			return err
@@ -450,7 +450,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	progress.Stage(ctx, "Joining the key domain, and testing its protection")
-	if err := s.around.Domains.Enter(ctx, rec.By, rec.Slot, officer); err != nil {
+	if err := s.around.Domains.Enter(ctx, rec.By.Unreviewed(), rec.Slot, officer); err != nil {
 		return outsideDomain{err}
 	}
 	return nil
@@ -524,7 +524,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		put.Officer.Serial = rec.Serial
 	}
 
-	_, err := s.h.Cluster.Apply(ctx, put, rec.By)
+	_, err := s.h.Cluster.Apply(ctx, put, rec.By.Unreviewed())
 	if errors.Is(err, fsm.Denied) {
 		_, err = s.h.Cluster.Apply(ctx, put, s.h.Self())
 	}

@@ -89,7 +89,7 @@ func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token,
 
 // UseWrappingKey makes a wrapping key on this node's token the wrapping key of the slot. It first checks that a test key can be
 // exported and imported again under that key.
-func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name, holders string) error {
+func (s *Slots) UseWrappingKey(ctx context.Context, caller fsm.Caller, label, name, holders string) error {
 	state := s.h.State()
 	c := &fsm.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
 	if c.Holders == "" {
@@ -119,7 +119,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 		c.Public = known[n-1].Public
 		c.Blob = known[n-1].Blob
 	}
-	if err := state.Refuses(c, actor, s.h.Name()); errors.Is(err, fsm.Invalid) { // the cluster records other refusals
+	if err := state.Refuses(c, caller.Actor, s.h.Name()); errors.Is(err, fsm.Invalid) { // the cluster records other refusals
 		return err
 	}
 
@@ -127,11 +127,11 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 	if current.Name == c.Name && state.Slots[label].Seats[s.h.Name()].NoWrappingKey != "" {
 		return s.refuseNamesake(label)
 	}
-	if err := state.Review(ctx, c, actor); err != nil {
+	if err := state.Review(ctx, c, caller); err != nil {
 		return err
 	}
 
-	test := acts.Act{Actor: actor, Permission: fsm.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
+	test := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
 	if err := s.h.Acts.Do(ctx, test, func() error {
 		k, err := testKeyFor(ctx, token, c.Name, known)
 		if err == nil && current.Name == c.Name && !bytes.Equal(k.Public, current.Public) {
@@ -144,7 +144,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, actor fsm.Actor, label, name
 		return err
 	}
 
-	if _, err = s.h.Cluster.Apply(ctx, c, actor); err == nil {
+	if _, err = s.h.Cluster.Apply(ctx, c, caller); err == nil {
 		s.AttestNow(ctx, label)
 	}
 	return err

@@ -19,7 +19,7 @@ import (
 
 // A Cluster is Member.Cluster or Host.Cluster of a node.
 type Cluster interface {
-	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
+	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
 }
 
 // A Client is a machine with a certificate and a PIN.
@@ -52,7 +52,7 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms fsm.SigningClient)
 	if terms.Uses == nil {
 		terms.Uses = fsm.KeyKinds()
 	}
-	if _, err := on.Apply(t.Context(), &fsm.AddSigningClient{Client: terms}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}); err != nil {
+	if _, err := on.Apply(t.Context(), &fsm.AddSigningClient{Client: terms}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()); err != nil {
 		t.Fatal(err)
 	}
 

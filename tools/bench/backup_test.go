@@ -32,7 +32,7 @@ func BenchmarkBackup(b *testing.B) {
 	t := c.token(b, 0, "backup")
 	handles, _ := c.makeKeys(b, t, "P-256", keys-5) // a slot has no room for more
 	c.settle(b, "backup", keys-5)
-	recovery, err := m.Backups.NewCode(console, false)
+	recovery, err := m.Backups.NewCode(console.Actor, false)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func BenchmarkDomain(b *testing.B) {
 		"and another tries every 5 ms to sign with it on node3. The slots take turns, after random pauses of up to 0.7 s. "+
 		"In the domain, the program sets `CKA_WRAP_WITH_TRUSTED`. The floor is the median of the ordinary slot.")
 	c := newCluster(b, 3)
-	recovery, err := c.nodes[0].Backups.NewCode(console, false)
+	recovery, err := c.nodes[0].Backups.NewCode(console.Actor, false)
 	if err == nil {
 		err = c.nodes[0].Backups.ConfirmCode(b.Context(), console, recovery)
 	}

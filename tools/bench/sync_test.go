@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "bench"}
+var console = fsm.Actor{Kind: fsm.ByConsole, Name: "bench"}.Unreviewed()
 
 const code = "benchmark code"
 
@@ -168,7 +168,7 @@ func (c *benchCluster) deliver(b *testing.B, digest string, n int) (int64, time.
 	}
 	defer f.Close()
 	began := time.Now()
-	staged, err := c.nodes[1].Sync.Stage(b.Context(), console, f)
+	staged, err := c.nodes[1].Sync.Stage(b.Context(), console.Actor, f)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -222,18 +222,18 @@ func commandJSON(a fsm.Approval) string {
 }
 
 // Approve approves exactly the act with the hash that the person saw.
-func (a *Approvals) Approve(ctx context.Context, actor fsm.Actor, id, hash string) error {
-	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash}, actor)
+func (a *Approvals) Approve(ctx context.Context, caller fsm.Caller, id, hash string) error {
+	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash}, caller)
 }
 
 // Reject ends a request.
-func (a *Approvals) Reject(ctx context.Context, actor fsm.Actor, id, reason string) error {
-	return a.h.Apply(ctx, &fsm.Reject{ID: id, Reason: strings.TrimSpace(reason)}, actor)
+func (a *Approvals) Reject(ctx context.Context, caller fsm.Caller, id, reason string) error {
+	return a.h.Apply(ctx, &fsm.Reject{ID: id, Reason: strings.TrimSpace(reason)}, caller)
 }
 
 // Withdraw ends a request of the actor's own.
-func (a *Approvals) Withdraw(ctx context.Context, actor fsm.Actor, id string) error {
-	return a.h.Apply(ctx, &fsm.Withdraw{ID: id}, actor)
+func (a *Approvals) Withdraw(ctx context.Context, caller fsm.Caller, id string) error {
+	return a.h.Apply(ctx, &fsm.Withdraw{ID: id}, caller)
 }
 
 // A PolicyView is a policy: how many people must approve a kind of action, and how many could.
@@ -261,16 +261,16 @@ func AllPolicies(s *fsm.State) []PolicyView {
 
 // SetPolicy creates or changes a policy. replaces is the version that the actor saw, 0 for a new policy, or nil to skip
 // the check. It returns fsm.Changed if the version differs.
-func (a *Approvals) SetPolicy(ctx context.Context, actor fsm.Actor, act string, needs int, role string, replaces *uint64) error {
-	return a.PutPolicy(ctx, actor, &fsm.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
+func (a *Approvals) SetPolicy(ctx context.Context, caller fsm.Caller, act string, needs int, role string, replaces *uint64) error {
+	return a.PutPolicy(ctx, caller, &fsm.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
 }
 
 // PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
-func (a *Approvals) PutPolicy(ctx context.Context, actor fsm.Actor, policy *fsm.SetPolicy) error {
-	return a.h.Apply(ctx, policy, actor)
+func (a *Approvals) PutPolicy(ctx context.Context, caller fsm.Caller, policy *fsm.SetPolicy) error {
+	return a.h.Apply(ctx, policy, caller)
 }
 
 // RemovePolicy removes a policy. replaces is as for SetPolicy.
-func (a *Approvals) RemovePolicy(ctx context.Context, actor fsm.Actor, act string, replaces *uint64) error {
-	return a.h.Apply(ctx, &fsm.RemovePolicy{Act: act, Replaces: replaces}, actor)
+func (a *Approvals) RemovePolicy(ctx context.Context, caller fsm.Caller, act string, replaces *uint64) error {
+	return a.h.Apply(ctx, &fsm.RemovePolicy{Act: act, Replaces: replaces}, caller)
 }

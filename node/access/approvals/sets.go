@@ -83,29 +83,29 @@ func (v SetView) Explains(p PolicyView) bool {
 func (v SetView) Partial() bool { return !v.InForce && 2*len(v.Lacks) < len(v.Actions) }
 
 // AdoptSet puts a set in force for a slot, or for the cluster if the label is empty. If it is in force already, nobody is asked to approve.
-func (a *Approvals) AdoptSet(ctx context.Context, actor fsm.Actor, label, name string) error {
+func (a *Approvals) AdoptSet(ctx context.Context, caller fsm.Caller, label, name string) error {
 	set, err := fsm.PolicySetNamed(name)
 	if err != nil {
 		return err
 	}
 
-	s := a.h.StateFor(actor)
+	s := a.h.StateFor(caller.Actor)
 	if len(set.Lacks(s, label)) == 0 && fsm.GuardsNodes(s) {
 		return nil
 	}
-	return a.h.Apply(ctx, set.Adopt(label), actor)
+	return a.h.Apply(ctx, set.Adopt(label), caller)
 }
 
 // LeaveSet removes the policies of a set, as fsm.PolicySet.Leave describes.
-func (a *Approvals) LeaveSet(ctx context.Context, actor fsm.Actor, label, name string) error {
+func (a *Approvals) LeaveSet(ctx context.Context, caller fsm.Caller, label, name string) error {
 	set, err := fsm.PolicySetNamed(name)
 	if err != nil {
 		return err
 	}
 
-	leave := set.Leave(a.h.StateFor(actor), label)
+	leave := set.Leave(a.h.StateFor(caller.Actor), label)
 	if len(leave.Acts) == 0 {
 		return fsm.Errorf(fsm.NotFound, "there is no policy that switching off the set %s would remove: remove any others one by one", name)
 	}
-	return a.h.Apply(ctx, leave, actor)
+	return a.h.Apply(ctx, leave, caller)
 }

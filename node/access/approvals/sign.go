@@ -47,12 +47,12 @@ func (a *Approvals) SignOptions(actor fsm.Actor, id string) (string, error) {
 }
 
 // ApproveSigned approves with the authenticator's response to SignOptions.
-func (a *Approvals) ApproveSigned(ctx context.Context, actor fsm.Actor, id, hash string, answer []byte) error {
+func (a *Approvals) ApproveSigned(ctx context.Context, caller fsm.Caller, id, hash string, answer []byte) error {
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}
 	raw := parsed.Raw.AssertionResponse
 	signature := &fsm.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
-	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash, Signature: signature}, actor)
+	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash, Signature: signature}, caller)
 }

@@ -102,8 +102,8 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err != nil {
 		return err
 	}
-	actor := fsm.Actor{Kind: fsm.ByConsole, Name: FirstStart}
-	if _, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, actor); err != nil {
+	caller := fsm.Actor{Kind: fsm.ByConsole, Name: FirstStart}.Unreviewed()
+	if _, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, caller); err != nil {
 		return err
 	}
 	return a.h.Store.Drop(store.Start, store.Single)
@@ -115,8 +115,8 @@ func firstRoles() []fsm.RoleGrant {
 }
 
 // ChangePassword sets a new password for the account that is logged in.
-func (a *Accounts) ChangePassword(ctx context.Context, actor fsm.Actor, old, password string) error {
-	account, err := a.confirm(ctx, actor, old)
+func (a *Accounts) ChangePassword(ctx context.Context, caller fsm.Caller, old, password string) error {
+	account, err := a.confirm(ctx, caller.Actor, old)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor fsm.Actor, old, pas
 	if err != nil {
 		return err
 	}
-	return a.h.Apply(ctx, &fsm.SetPassword{Hash: hash, TOTP: totp}, actor)
+	return a.h.Apply(ctx, &fsm.SetPassword{Hash: hash, TOTP: totp}, caller)
 }
 
 // CheckPassword refuses a new password that is too short, too long or easy to guess.

@@ -60,7 +60,7 @@ func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 
 // AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
 // display, and defaults to the subject.
-func (a *Accounts) AddCertificate(ctx context.Context, actor fsm.Actor, account, name string, cert *x509.Certificate) error {
+func (a *Accounts) AddCertificate(ctx context.Context, caller fsm.Caller, account, name string, cert *x509.Certificate) error {
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (a *Accounts) AddCertificate(ctx context.Context, actor fsm.Actor, account,
 	}
 	c := fsm.ClientCertificate{Fingerprint: fsm.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
 		NotAfter: cert.NotAfter.UTC(), Name: name}
-	return a.h.Apply(ctx, &fsm.AddCertificate{Name: account, Certificate: c}, actor)
+	return a.h.Apply(ctx, &fsm.AddCertificate{Name: account, Certificate: c}, caller)
 }
 
 // clipName shortens a text to the length of a factor's name.
@@ -95,7 +95,7 @@ func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificat
 		return nil, acts.Refuse("this certificate is not registered for an account that can log in")
 	}
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, err.Error()+", from "+from)
+		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, err.Error()+", from "+from)
 		return nil, err
 	}
 	l := newLogin(account, "certificate", from)

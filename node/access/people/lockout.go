@@ -165,7 +165,7 @@ func (a *Accounts) recordFailure(name, from string) {
 		a.h.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+name, fsm.Refused, "wrong password or authenticator code from "+from)
+			a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+name, fsm.Refused, "wrong password or authenticator code from "+from)
 		})
 	case f.Count >= lockAfter:
 		a.h.Go(func() { a.reportLock(name, f, from) })
@@ -178,7 +178,7 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 	defer cancel()
 	a.h.Log.Warn("an account is locked after wrong passwords", "tries", f.Count, "from", from)
 	if _, err := a.h.Cluster.Apply(ctx, &fsm.ReportLock{Name: name, Tries: f.Count, Until: f.Until}, a.h.Self()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLocked, "account/"+name, fsm.Done,
+		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLocked, "account/"+name, fsm.Done,
 			fmt.Sprintf("%d wrong passwords in a row; this node refuses passwords until %s", f.Count, f.Until.UTC().Format(time.RFC3339)))
 		return
 	}
@@ -186,6 +186,6 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 }
 
 // Unlock lets an account try passwords again, on every node.
-func (a *Accounts) Unlock(ctx context.Context, actor fsm.Actor, name string) error {
-	return a.h.Apply(ctx, &fsm.UnlockAccount{Name: name}, actor)
+func (a *Accounts) Unlock(ctx context.Context, caller fsm.Caller, name string) error {
+	return a.h.Apply(ctx, &fsm.UnlockAccount{Name: name}, caller)
 }

@@ -82,7 +82,7 @@ func (a *Accounts) WebLogin(ctx context.Context, name, password, from string) (*
 
 	if a.h.State().Settings.RequirePasskey && hasKey(account, time.Now()) {
 		detail := "right password, but a passkey or certificate is required; from " + from
-		a.h.Acts.Note(ctx, a.h.Self(), fsm.NoteLoginRefused, "account/"+name, fsm.Refused, detail)
+		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+name, fsm.Refused, detail)
 		return nil, acts.Refuse("this cluster requires your passkey or certificate. If you have lost it, a security officer can remove it from your account. " +
 			`If nobody can log in, run "keyferry cluster settings require_passkey no" on a node`)
 	}

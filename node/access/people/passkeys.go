@@ -156,7 +156,7 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 	}
 	if err != nil {
 		p.h.Log.Warn("a passkey was refused", "account", account.Name, "error", detailOf(err))
-		p.h.Acts.Note(ctx, p.h.Self(), fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, "passkey from "+from+": "+err.Error())
+		p.h.Acts.Note(ctx, p.h.Self().Actor, fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, "passkey from "+from+": "+err.Error())
 		if errors.Is(err, fsm.Denied) {
 			return nil, acts.Refusing(err)
 		}
@@ -216,22 +216,22 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor fsm.Actor, password,
 }
 
 // FinishRegister adds the new passkey to the actor's account.
-func (p *Passkeys) FinishRegister(ctx context.Context, actor fsm.Actor, c *Ceremony, answer []byte) error {
+func (p *Passkeys) FinishRegister(ctx context.Context, caller fsm.Caller, c *Ceremony, answer []byte) error {
 	if p.unavailable != nil {
 		return p.unavailable
 	}
-	if c == nil || c.account != actor.Name || time.Now().After(c.session.Expires) {
+	if c == nil || c.account != caller.Name || time.Now().After(c.session.Expires) {
 		return acts.Refuse("adding the passkey took too long, or was started in another window: start again")
 	}
 	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}
-	made, err := p.web.CreateCredential(p.person(actor.Name), c.session, parsed)
+	made, err := p.web.CreateCredential(p.person(caller.Name), c.session, parsed)
 	if err != nil {
-		p.h.Log.Warn("a new passkey was refused", "account", actor.Name, "error", detailOf(err))
+		p.h.Log.Warn("a new passkey was refused", "account", caller.Name, "error", detailOf(err))
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := fsm.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	return p.h.Apply(ctx, &fsm.AddPasskey{Name: actor.Name, Passkey: key}, actor)
+	return p.h.Apply(ctx, &fsm.AddPasskey{Name: caller.Name, Passkey: key}, caller)
 }

@@ -76,7 +76,7 @@ func TestPasskeys(t *testing.T) {
 	m := newNode(t)
 	m.Passkeys = NewPasskeys(m.Host, m.Accounts, "localhost", console)
 	withAlice(t, m)
-	alice := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}
+	alice := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}.Unreviewed()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func TestLostPasskey(t *testing.T) {
 		do fsm.Command
 		by fsm.Actor
 	}{{add("lost"), alice}, {&fsm.RemoveFactor{Name: aliceName, Factor: fsm.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
-		if _, err := m.Cluster.Apply(t.Context(), step.do, step.by); err != nil {
+		if _, err := m.Cluster.Apply(t.Context(), step.do, step.by.Unreviewed()); err != nil {
 			t.Fatalf("%s: %v", step.do.Kind(), err)
 		}
 	}

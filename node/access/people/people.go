@@ -122,7 +122,7 @@ func lastLogins(s *fsm.State) map[string]time.Time {
 
 // Add creates an account with a temporary password, which is returned and not stored, and must be changed at the first login. If the
 // error asks for approval, the password works once it is approved.
-func (a *Accounts) Add(ctx context.Context, actor fsm.Actor, p NewPerson) (password string, err error) {
+func (a *Accounts) Add(ctx context.Context, caller fsm.Caller, p NewPerson) (password string, err error) {
 	if err := fsm.CheckAccountName(p.Name); err != nil {
 		return "", acts.Refusing(err)
 	}
@@ -131,19 +131,19 @@ func (a *Accounts) Add(ctx context.Context, actor fsm.Actor, p NewPerson) (passw
 		return "", err
 	}
 	_, err = a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
-		New: true, Hash: hash, Temporary: true}, actor)
+		New: true, Hash: hash, Temporary: true}, caller)
 	return password, unlessBehind(err)
 }
 
 // Change updates an account; disabling it ends its sessions. It returns fsm.Changed if the account is no longer at c.Replaces.
-func (a *Accounts) Change(ctx context.Context, actor fsm.Actor, name string, c PersonChange) error {
+func (a *Accounts) Change(ctx context.Context, caller fsm.Caller, name string, c PersonChange) error {
 	_, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles,
-		Disabled: c.Disabled, Replaces: c.Replaces}, actor)
+		Disabled: c.Disabled, Replaces: c.Replaces}, caller)
 	return err
 }
 
 // Disable disables or enables an account.
-func (a *Accounts) Disable(ctx context.Context, actor fsm.Actor, name string, disabled bool) error {
+func (a *Accounts) Disable(ctx context.Context, caller fsm.Caller, name string, disabled bool) error {
 	p, err := a.Person(name)
 	if err != nil {
 		return err
@@ -151,11 +151,11 @@ func (a *Accounts) Disable(ctx context.Context, actor fsm.Actor, name string, di
 	if p.Disabled == disabled {
 		return acts.Refuse("the account %q is already %s", name, map[bool]string{true: "disabled", false: "enabled"}[disabled])
 	}
-	return a.Change(ctx, actor, name, PersonChange{FullName: p.FullName, Roles: p.Roles, Disabled: disabled, Replaces: &p.Version})
+	return a.Change(ctx, caller, name, PersonChange{FullName: p.FullName, Roles: p.Roles, Disabled: disabled, Replaces: &p.Version})
 }
 
 // ResetPassword gives an account a temporary password as Add does. Its sessions end.
-func (a *Accounts) ResetPassword(ctx context.Context, actor fsm.Actor, name string) (password string, err error) {
+func (a *Accounts) ResetPassword(ctx context.Context, caller fsm.Caller, name string) (password string, err error) {
 	if _, err := a.Person(name); err != nil {
 		return "", err
 	}
@@ -163,7 +163,7 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor fsm.Actor, name stri
 	if err != nil {
 		return "", err
 	}
-	return password, unlessBehind(a.h.Apply(ctx, &fsm.ResetPassword{Name: name, Hash: hash}, actor))
+	return password, unlessBehind(a.h.Apply(ctx, &fsm.ResetPassword{Name: name, Hash: hash}, caller))
 }
 
 // unlessBehind drops the error of a node that has not seen its change yet: the password is set, and can be shown only now.
@@ -175,8 +175,8 @@ func unlessBehind(err error) error {
 }
 
 // Remove deletes an account. Its name stays in the audit log.
-func (a *Accounts) Remove(ctx context.Context, actor fsm.Actor, name string) error {
-	return a.h.Apply(ctx, &fsm.RemoveAccount{Name: name}, actor)
+func (a *Accounts) Remove(ctx context.Context, caller fsm.Caller, name string) error {
+	return a.h.Apply(ctx, &fsm.RemoveAccount{Name: name}, caller)
 }
 
 func (a *Accounts) temporary(ctx context.Context) (password, hash string, err error) {

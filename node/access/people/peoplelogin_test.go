@@ -272,7 +272,7 @@ func TestStepsAreUsedOnce(t *testing.T) {
 	now := time.Now()
 	text := base32.StdEncoding.EncodeToString(e.secret)
 	first, _ := totp.GenerateCode(text, now)
-	if err := members[0].Accounts.FinishTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, e, first); err != nil {
+	if err := members[0].Accounts.FinishTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}.Unreviewed(), e, first); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows", func() bool { return len(members[1].State().Accounts[aliceName].TOTP.Sealed) > 0 })

@@ -113,9 +113,9 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 }
 
 // EndSession ends a session on any node: the actor's own or, with the right to manage accounts, another's.
-func (a *Accounts) EndSession(ctx context.Context, actor fsm.Actor, account, node, id string) error {
+func (a *Accounts) EndSession(ctx context.Context, caller fsm.Caller, account, node, id string) error {
 	permission := fsm.MayManageAccounts
-	if actor.Kind == fsm.ByAccount && actor.Name == account {
+	if caller.Kind == fsm.ByAccount && caller.Name == account {
 		permission = fsm.MayKeepAccount
 	}
 	if _, ok := a.h.State().Nodes[node]; !ok {
@@ -124,7 +124,7 @@ func (a *Accounts) EndSession(ctx context.Context, actor fsm.Actor, account, nod
 	if id == "" {
 		return acts.Refuse("name the session")
 	}
-	end := acts.Act{Actor: actor, Permission: permission, Name: "session.end", Object: "account/" + account, Detail: "on node " + node}
+	end := acts.Act{Caller: caller, Permission: permission, Name: "session.end", Object: "account/" + account, Detail: "on node " + node}
 	return a.h.Acts.DoLocally(ctx, end, func() error {
 		answer, err := a.ask(ctx, node, sessionsRequest{Account: account, End: id})
 		switch {
@@ -138,6 +138,6 @@ func (a *Accounts) EndSession(ctx context.Context, actor fsm.Actor, account, nod
 }
 
 // EndAllSessions ends the sessions of an account on all nodes, including offline ones when they return.
-func (a *Accounts) EndAllSessions(ctx context.Context, actor fsm.Actor, account string) error {
-	return a.h.Apply(ctx, &fsm.EndSessions{Name: account}, actor)
+func (a *Accounts) EndAllSessions(ctx context.Context, caller fsm.Caller, account string) error {
+	return a.h.Apply(ctx, &fsm.EndSessions{Name: account}, caller)
 }

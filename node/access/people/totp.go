@@ -155,15 +155,15 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor fsm.Actor, password stri
 }
 
 // FinishTOTP activates an Enrolment if code is correct.
-func (a *Accounts) FinishTOTP(ctx context.Context, actor fsm.Actor, e *Enrolment, code string) error {
-	if e == nil || e.account != actor.Name || time.Now().After(e.until) || a.h.State().Accounts[actor.Name].Hash != e.hash {
+func (a *Accounts) FinishTOTP(ctx context.Context, caller fsm.Caller, e *Enrolment, code string) error {
+	if e == nil || e.account != caller.Name || time.Now().After(e.until) || a.h.State().Accounts[caller.Name].Hash != e.hash {
 		return acts.Refuse("setting up authenticator codes took too long: start again")
 	}
 	step, right := findStep(e.secret, code, time.Now())
 	if !right {
 		return acts.Refuse("the authenticator code is wrong: check the clock of your device, and enter the code that it shows now")
 	}
-	_, err := a.h.Cluster.Apply(ctx, &fsm.SetTOTP{Name: actor.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, actor)
+	_, err := a.h.Cluster.Apply(ctx, &fsm.SetTOTP{Name: caller.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, caller)
 	if err == nil {
 		clear(e.secret)
 	}
@@ -171,8 +171,8 @@ func (a *Accounts) FinishTOTP(ctx context.Context, actor fsm.Actor, e *Enrolment
 }
 
 // RemoveFactor removes a factor from the actor's account or, with the right to manage accounts, from another.
-func (a *Accounts) RemoveFactor(ctx context.Context, actor fsm.Actor, account, factor, id string) error {
-	return a.h.Apply(ctx, &fsm.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
+func (a *Accounts) RemoveFactor(ctx context.Context, caller fsm.Caller, account, factor, id string) error {
+	return a.h.Apply(ctx, &fsm.RemoveFactor{Name: account, Factor: factor, ID: id}, caller)
 }
 
 // qrMatrix encodes a text as a QR code.

@@ -100,7 +100,7 @@ func TestRemovingThePolicyOnEscrowEndsRecovery(t *testing.T) {
 
 func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {
 	s := withPolicy(healthy(3), "node.remove", 1)
-	r, _ := Of(s.Review(gateOf(s).Guard(t.Context()), riskyCommand, console))
+	r, _ := Of(s.Review(t.Context(), riskyCommand, gateOf(s).Guard(console)))
 	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
 	checkSays(t, r, Next, "Approval", "waits until other people have approved it")
 }

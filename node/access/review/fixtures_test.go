@@ -15,7 +15,7 @@ const slot = "Slot01"
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 
 	firstKey  = statetest.Key(slot, 0, longAgo) // key-0001
 	secondKey = statetest.Key(slot, 1, longAgo) // key-0002
@@ -103,10 +103,10 @@ func dryRun(t *testing.T, s *fsm.State, cmd fsm.Command) Review {
 	return dryRunAt(t, gateOf(s), cmd, console)
 }
 
-func dryRunAt(t *testing.T, g Gate, cmd fsm.Command, actor fsm.Actor) Review {
+func dryRunAt(t *testing.T, g Gate, cmd fsm.Command, caller fsm.Caller) Review {
 	t.Helper()
 	g.DryRun = true
-	err := g.Log.State().Review(g.Guard(t.Context()), cmd, actor)
+	err := g.Log.State().Review(t.Context(), cmd, g.Guard(caller))
 	r, stopped := Of(err)
 	if !stopped {
 		t.Fatalf("the dry run of %s has no review: %v", cmd.Kind(), err)

@@ -41,23 +41,32 @@ type Log interface {
 
 const catchUpTimeout = 5 * time.Second
 
-// Guard returns a context in which the first command of a request is reviewed. If that command passes, so do all later ones, because an action
-// must not stop halfway.
-func (g Gate) Guard(ctx context.Context) context.Context {
-	var first sync.Once
-	var verdict error
-	ctx, known := local.Collect(ctx)
-	return fsm.WithReviewer(ctx, func(s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
-		if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
-			if g.DryRun {
-				return stopped{Review{Action: act.Act, Consequences: []Consequence{},
-					Warning: "The consequences are not known: the module must first be reloaded to see the current tokens."}}
-			}
-			return nil
+// Guard returns a caller whose first command is reviewed. If that command passes, so do all later ones, because an action must not stop halfway.
+func (g Gate) Guard(caller fsm.Caller) fsm.Caller {
+	caller.Reviewer = &guard{gate: g}
+	return caller
+}
+
+// A guard is the Gate of one request.
+type guard struct {
+	local.List
+	gate    Gate
+	first   sync.Once
+	verdict error
+}
+
+// Review implements fsm.Reviewer.
+func (g *guard) Review(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
+	if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
+		if g.gate.DryRun {
+			return stopped{Review{Action: act.Act, Consequences: []Consequence{},
+				Warning: "The consequences are not known: the module must first be reloaded to see the current tokens."}}
 		}
-		first.Do(func() { verdict = g.check(ctx, s, cmd, actor, known) })
-		return verdict
-	})
+		return nil
+	}
+
+	g.first.Do(func() { g.verdict = g.gate.check(ctx, s, cmd, actor, &g.List) })
+	return g.verdict
 }
 
 // check returns nil if the command may go to the cluster. If the person must first see its consequences, the error has the review.

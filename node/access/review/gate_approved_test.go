@@ -16,13 +16,13 @@ func TestApprovedActThatIsAlsoAnnouncedDoesNotWait(t *testing.T) {
 	announced.ID = strings.Repeat("b", 26)
 
 	unapproved := withPolicy(healthy(1), first.Act, 1)
-	hash, _, err := fsm.ApprovalHash(unapproved, first, console, "node1")
+	hash, _, err := fsm.ApprovalHash(unapproved, first, console.Actor, "node1")
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	now := time.Now()
-	request := fsm.Approval{ID: strings.Repeat("c", 26), Hash: hash, Kind: first.Kind(), Act: first.Act, Slot: slot, Node: "node1", Asker: console,
+	request := fsm.Approval{ID: strings.Repeat("c", 26), Hash: hash, Kind: first.Kind(), Act: first.Act, Slot: slot, Node: "node1", Asker: console.Actor,
 		Created: now, Expires: now.Add(time.Hour), State: fsm.ApprovalWaiting}
 	for _, name := range []string{"ann", "ben"} { // a request from the console needs one more
 		request.Votes = append(request.Votes, fsm.Vote{Account: name, Since: unapproved.Accounts[name].Created, Node: "node1", Time: now})
@@ -32,10 +32,10 @@ func TestApprovedActThatIsAlsoAnnouncedDoesNotWait(t *testing.T) {
 	for want, s := range map[string]*fsm.State{"waits until other people": unapproved, "": approved} {
 		g := gateOf(s)
 		g.DryRun = true
-		ctx := g.Guard(t.Context())
-		local.Announce(ctx, &announced)
+		caller := g.Guard(console)
+		local.Announce(caller, &announced)
 
-		r, stopped := Of(s.Review(ctx, first, console))
+		r, stopped := Of(s.Review(t.Context(), first, caller))
 		if !stopped {
 			t.Fatal("the dry run has no review")
 		}

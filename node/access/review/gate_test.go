@@ -49,12 +49,12 @@ func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 			g.Further = c.further
 			g.DryRun = c.dryRun
 
-			ctx := g.Guard(t.Context())
-			if err := local.Confirm(ctx, c.known...); err != nil {
+			caller := g.Guard(console)
+			if err := local.Confirm(caller, c.known...); err != nil {
 				t.Fatalf("a request with a review needs no field: %v", err)
 			}
 
-			err := s.Review(ctx, c.cmd, console)
+			err := s.Review(t.Context(), c.cmd, caller)
 			if _, stopped := Of(err); stopped != c.stops || (!stopped && err != nil) {
 				t.Errorf("got %v, want a review: %t", err, c.stops)
 			}
@@ -66,10 +66,10 @@ func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 func TestAnnouncedCommandsAreReviewed(t *testing.T) {
 	s := healthy(3)
 	g := gateOf(s)
-	ctx := g.Guard(t.Context())
-	local.Announce(ctx, destroy(firstKey), destroy(secondKey))
+	caller := g.Guard(console)
+	local.Announce(caller, destroy(firstKey), destroy(secondKey))
 
-	r, _ := Of(s.Review(ctx, destroy(firstKey), console))
+	r, _ := Of(s.Review(t.Context(), destroy(firstKey), caller))
 	checkSays(t, r, Final, "Key key-0002", "destroyed on every node")
 	if n := strings.Count(r.Paragraph(), "Key key-0001: It is destroyed"); n != 1 {
 		t.Errorf("the first key is listed %d times", n)
@@ -83,29 +83,29 @@ func TestAnnouncedCommandsAreReviewed(t *testing.T) {
 func TestLocalConsequenceWithoutAReview(t *testing.T) {
 	s := healthy(3)
 	erased := local.Consequence{Kind: local.Final, Subject: "Token 1", Text: "It is erased", Field: "erase"}
-	if err := local.Confirm(t.Context(), erased); err == nil {
+	if err := local.Confirm(console, erased); err == nil {
 		t.Error("a script is not refused")
 	}
 
-	late := gateOf(s).Guard(t.Context())
-	if err := s.Review(late, harmlessCommand, console); err != nil {
+	late := gateOf(s).Guard(console)
+	if err := s.Review(t.Context(), harmlessCommand, late); err != nil {
 		t.Fatal(err)
 	}
 	if err := local.Confirm(late, erased); err == nil {
 		t.Error("a request that is past its review is not refused")
 	}
 
-	refused := gateOf(s).Guard(t.Context())
+	refused := gateOf(s).Guard(console)
 	local.Show(refused, erased)
-	if err := s.Review(refused, refusedCommand, console); err == nil {
+	if err := s.Review(t.Context(), refusedCommand, refused); err == nil {
 		t.Error("a command that could not be previewed goes on, although nobody has seen its local consequence")
 	}
 
 	g := gateOf(s)
 	g.DryRun = true
-	dry := g.Guard(t.Context())
+	dry := g.Guard(console)
 	local.Show(dry, erased)
-	r, _ := Of(s.Review(dry, harmlessCommand, console))
+	r, _ := Of(s.Review(t.Context(), harmlessCommand, dry))
 	checkSays(t, r, Final, "Token 1", "It is erased.")
 	if !slices.Equal(r.Confirm, []string{"erase"}) {
 		t.Errorf("the dry run names the fields %q", r.Confirm)
@@ -125,10 +125,10 @@ func TestFirstCommandDecidesForTheRequest(t *testing.T) {
 		{"reloading a module does not count", act("module.reload"), riskyCommand, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx := gateOf(s).Guard(t.Context())
-			_ = s.Review(ctx, c.first, console)
+			caller := gateOf(s).Guard(console)
+			_ = s.Review(t.Context(), c.first, caller)
 
-			err := s.Review(ctx, c.second, console)
+			err := s.Review(t.Context(), c.second, caller)
 			if _, stopped := Of(err); stopped != c.stops {
 				t.Errorf("the second command: got %v, want a review: %t", err, c.stops)
 			}
@@ -144,12 +144,12 @@ func TestDryRunDoesNotReloadAModule(t *testing.T) {
 func TestRefusalIsLeftToTheCluster(t *testing.T) {
 	s := healthy(3)
 	g := gateOf(s)
-	if err := s.Review(g.Guard(t.Context()), refusedCommand, console); err != nil {
+	if err := s.Review(t.Context(), refusedCommand, g.Guard(console)); err != nil {
 		t.Errorf("a request: got %v, want it to pass", err)
 	}
 
 	g.DryRun = true
-	if err := s.Review(g.Guard(t.Context()), refusedCommand, console); !errors.Is(err, fsm.NotFound) {
+	if err := s.Review(t.Context(), refusedCommand, g.Guard(console)); !errors.Is(err, fsm.NotFound) {
 		t.Errorf("a dry run: got %v, want the refusal", err)
 	}
 }
@@ -159,12 +159,12 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 	stale := healthy(2) // node3 has not joined yet
 
 	g := gateOf(healthy(3))
-	err := stale.Review(g.Guard(t.Context()), riskyCommand, console)
+	err := stale.Review(t.Context(), riskyCommand, g.Guard(console))
 	r, _ := Of(err)
 	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
 
 	g.Log = fakeLog{}
-	if err := stale.Review(g.Guard(t.Context()), riskyCommand, console); !errors.Is(err, fsm.NoLeader) {
+	if err := stale.Review(t.Context(), riskyCommand, g.Guard(console)); !errors.Is(err, fsm.NoLeader) {
 		t.Errorf("without a leader: got %v, want a refusal", err)
 	}
 }

@@ -98,7 +98,7 @@ func TestPreviewsNameTheSameKeys(t *testing.T) {
 			}
 
 			if slices.Contains(holders, "node1") && r.IntN(4) == 0 {
-				p, err := s.Preview(destroy(key), console, []string{"node1"}, nil, longAgo)
+				p, err := s.Preview(destroy(key), console.Actor, []string{"node1"}, nil, longAgo)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -130,7 +130,7 @@ func previewsOf(t *testing.T, s *fsm.State, keys int) map[string][]string {
 	}
 
 	for from, cmd := range map[string]fsm.Command{"node1": act("seat.remove"), "node2": &fsm.RemoveNode{Node: "node1"}} {
-		p, err := s.Preview(cmd, console, []string{from}, nil, longAgo)
+		p, err := s.Preview(cmd, console.Actor, []string{from}, nil, longAgo)
 		if err != nil {
 			t.Fatal(err)
 		}

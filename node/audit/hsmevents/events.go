@@ -101,7 +101,7 @@ func (w *Watcher) round(ctx context.Context, now time.Time) {
 func (w *Watcher) note(now time.Time, act, object, result, detail string) {
 	w.h.Log.Warn("HSM event", "act", act, "object", object, "detail", detail)
 	detail = acts.Line("at " + now.UTC().Format(time.RFC3339) + ", " + detail)
-	w.rec.Waiting = append(w.rec.Waiting, fsm.RecordNote{Actor: w.h.Self(), Act: act, Object: object, Result: result, Detail: detail})
+	w.rec.Waiting = append(w.rec.Waiting, fsm.RecordNote{Actor: w.h.Self().Actor, Act: act, Object: object, Result: result, Detail: detail})
 	w.unsaved = true
 }
 
@@ -121,7 +121,7 @@ func (w *Watcher) save() {
 func (w *Watcher) send(ctx context.Context) {
 	for len(w.rec.Waiting) > 0 && w.h.Cluster.Status().Quorum {
 		note := w.rec.Waiting[0]
-		note.Actor = w.h.Self() // the node may have joined again under another name
+		note.Actor = w.h.Self().Actor // the node may have joined again under another name
 		err := w.h.Apply(ctx, &note, w.h.Self())
 		switch {
 		case errors.Is(err, fsm.Invalid):

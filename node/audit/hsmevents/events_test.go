@@ -59,8 +59,8 @@ func (u *unreliable) Status() cluster.Status {
 	return s
 }
 
-func (u *unreliable) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
-	index, err := u.Replica.Apply(ctx, cmd, actor)
+func (u *unreliable) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+	index, err := u.Replica.Apply(ctx, cmd, caller)
 	if u.silent {
 		return 0, fsm.Uncertain
 	}

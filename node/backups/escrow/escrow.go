@@ -45,7 +45,7 @@ type Imports interface {
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(s coverage.Staged) error
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
-	Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error)
+	Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.

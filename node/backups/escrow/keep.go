@@ -109,8 +109,8 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 
 	put := &fsm.PutEscrowed{Key: keyforms.Fingerprint(key),
 		Escrowed: fsm.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
-	put.Once = act.Name == actTake && fsm.RequestsOnce(ctx, e.h.State()) // a key that is imported again may well have an old copy
-	if _, err := e.h.Cluster.Apply(ctx, put, act.Actor); err != nil {
+	put.Once = act.Name == actTake && act.Caller.Once // a key that is imported again may well have an old copy
+	if _, err := e.h.Cluster.Apply(ctx, put, act.Caller); err != nil {
 		return err
 	}
 	e.awaitVerdict(ctx, put.Key)
@@ -167,19 +167,19 @@ func withoutRelay(slot string, err error) error {
 }
 
 // Drop ends the escrow of a key. The key itself stays where it is.
-func (e *Escrow) Drop(ctx context.Context, actor fsm.Actor, name string) error {
+func (e *Escrow) Drop(ctx context.Context, caller fsm.Caller, name string) error {
 	fp, kept, err := find(e.h.State(), name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.DropEscrowed{Key: fp, Label: kept.Label}, actor)
+	return e.h.Apply(ctx, &fsm.DropEscrowed{Key: fp, Label: kept.Label}, caller)
 }
 
 // Take escrows a key that is already on this node's token. If it is in escrow, the new copy has the current certificates and
 // master escrow key.
-func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
+func (e *Escrow) Take(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
-		return acts.Refusing(e.h.State().ConcealRefusal(err, actor))
+		return acts.Refusing(e.h.State().ConcealRefusal(err, caller.Actor))
 	}
 
 	kind := e.h.State().KeyKind(slot, fingerprint)
@@ -205,7 +205,7 @@ func (e *Escrow) Take(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
 
-		act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: actTake, Object: "slot/" + slot,
+		act := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: actTake, Object: "slot/" + slot,
 			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
 		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {

@@ -28,9 +28,9 @@ type NewMaster struct {
 }
 
 // CreateMaster creates a master escrow key on this node's token. It is synchronized and backed up like any key of its slot.
-func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster) (issuing.Created, error) {
+func (e *Escrow) CreateMaster(ctx context.Context, caller fsm.Caller, n NewMaster) (issuing.Created, error) {
 	if s, there := e.h.State().Slots[n.Slot]; there {
-		if err := s.Refuses(actor, fsm.UseEscrow); err != nil {
+		if err := s.Refuses(caller.Actor, fsm.UseEscrow); err != nil {
 			return issuing.Created{}, acts.Refusing(err)
 		}
 	}
@@ -40,7 +40,7 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster)
 		return issuing.Created{}, err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageEscrow, Name: "escrow.create",
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageEscrow, Name: "escrow.create",
 		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
 	return e.deps.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
@@ -61,7 +61,7 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor fsm.Actor, n NewMaster)
 			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): "+
 				"choose a slot on another HSM", n.Slot, err)
 		}
-		return e.h.Apply(ctx, add, actor)
+		return e.h.Apply(ctx, add, caller)
 	})
 }
 
@@ -144,21 +144,21 @@ func (h masterKey) selfTest(ctx context.Context) error {
 }
 
 // Activate makes a master escrow key the only active one of its slot.
-func (e *Escrow) Activate(ctx context.Context, actor fsm.Actor, name string) error {
+func (e *Escrow) Activate(ctx context.Context, caller fsm.Caller, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.ActivateMaster{Key: fp}, actor)
+	return e.h.Apply(ctx, &fsm.ActivateMaster{Key: fp}, caller)
 }
 
 // RemoveMaster takes a key off the list of master escrow keys. It stays on its tokens as an ordinary key.
-func (e *Escrow) RemoveMaster(ctx context.Context, actor fsm.Actor, name string) error {
+func (e *Escrow) RemoveMaster(ctx context.Context, caller fsm.Caller, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.RemoveMaster{Key: fp}, actor)
+	return e.h.Apply(ctx, &fsm.RemoveMaster{Key: fp}, caller)
 }
 
 // master finds a master escrow key by its fingerprint or label.
@@ -190,6 +190,6 @@ func named[K any](keys map[string]K, label func(K) string, name string) (fp stri
 }
 
 // UseSlot selects the slot whose active master escrow key is used for new keys.
-func (e *Escrow) UseSlot(ctx context.Context, actor fsm.Actor, slot string) error {
-	return e.h.Apply(ctx, &fsm.SetEscrowSlot{Slot: slot}, actor)
+func (e *Escrow) UseSlot(ctx context.Context, caller fsm.Caller, slot string) error {
+	return e.h.Apply(ctx, &fsm.SetEscrowSlot{Slot: slot}, caller)
 }

@@ -25,7 +25,7 @@ type Recovery struct {
 
 // Recover puts a key from escrow on this node's token. The first time it asks others to approve exactly this; once they have, it is
 // repeated. The key then comes in a package of this node for itself, so the rest is an ordinary import.
-func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*acts.Job, error) {
+func (e *Escrow) Recover(ctx context.Context, caller fsm.Caller, r Recovery) (*acts.Job, error) {
 	s := e.h.State()
 	fp, kept, err := find(s, r.Key)
 	if err != nil {
@@ -49,12 +49,12 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 		return nil, err
 	}
 
-	begin := acts.Act{Actor: actor, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
+	begin := acts.Act{Caller: caller, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
 			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin(fsm.NewID())
 	begin.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label})
 	begin.Nodes = fsm.ListOf(e.h.Name())
-	if err := s.Review(ctx, begin, actor); err != nil { // before the token gets a transport key
+	if err := s.Review(ctx, begin, caller); err != nil { // before the token gets a transport key
 		return nil, err
 	}
 
@@ -67,7 +67,7 @@ func (e *Escrow) Recover(ctx context.Context, actor fsm.Actor, r Recovery) (*act
 	}
 
 	var digest string
-	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
+	err = e.h.Acts.DoAs(ctx, caller, begin, func() error {
 		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, transport, kept, w)
 		return err
 	})

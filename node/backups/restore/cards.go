@@ -67,12 +67,12 @@ type cardRound struct {
 	use   func(context.Context, *hsm.Opening) error // what GiveCard does with the backup key once it is open
 	end   *time.Timer
 
-	read   acts.Act     // how each answer is authorized and recorded
+	read   acts.Act     // the act of reading a card, without its caller
 	unused *card.Answer // the last answer, if it did not open the keys: its share is requested again
 }
 
 // askCards starts to open the key of a backup with smart cards.
-func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys, code *backup.Code, until time.Time,
+func (rs *Restores) askCards(ctx context.Context, caller fsm.Caller, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	m := b.file.Manifest
 	names := holderNames(b.lock, rs.h.State().Backup)
@@ -86,7 +86,7 @@ func (rs *Restores) askCards(ctx context.Context, actor fsm.Actor, b backupKeys,
 		}
 	}
 
-	by := cardAsker{actor, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
+	by := cardAsker{caller, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
 	if !drill { // the first slot stands for all: Open has audited each slot, and Restore authorizes each again
 		by.permission = fsm.MaySynchronize
 		by.object = "slot/" + packages[0].Head.Header.Slot
@@ -128,7 +128,7 @@ func (rs *Restores) withSpares(lock hsm.Lock, files []spares.File) (hsm.Lock, er
 
 // A cardAsker says how a request for cards and each answer are authorized and recorded.
 type cardAsker struct {
-	actor           fsm.Actor
+	caller          fsm.Caller
 	permission      fsm.Permission
 	object, purpose string
 }
@@ -147,21 +147,21 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, fi
 
 	q.Cluster = rs.h.State().Cluster.Name
 	q.Node = rs.h.Name()
-	q.By = by.actor.String()
+	q.By = by.caller.String()
 	round, err := card.Collect(ctx, admin, lock, q)
 	if err != nil {
 		return nil, err
 	}
 
 	detail := fmt.Sprintf("request number %s, %s", round.Number(), by.purpose)
-	ask := acts.Act{Actor: by.actor, Permission: by.permission, Name: "backup.ask-cards", Object: by.object, Detail: detail}
+	ask := acts.Act{Caller: by.caller, Permission: by.permission, Name: "backup.ask-cards", Object: by.object, Detail: detail}
 	if err := rs.h.Acts.DoLocally(ctx, ask, func() error { return nil }); err != nil {
 		round.Close()
 		return nil, err
 	}
 
 	r := &cardRound{round: round, lock: lock, names: names,
-		read: acts.Act{Actor: by.actor, Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
+		read: acts.Act{Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
 
 	r.mu.Lock() // the timer can fire before it is assigned
 	defer r.mu.Unlock()
@@ -226,13 +226,13 @@ func (r *cardRound) view() *Cards {
 
 // GiveCard accepts a card's answer to the request of Open or Unlock. The last required card opens the backup key, and finishes the
 // work of that call.
-func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, answer []byte) (Opened, error) {
-	open, err := rs.waiting.find(id, actor, rs.h.Now())
+func (rs *Restores) GiveCard(ctx context.Context, caller fsm.Caller, id string, answer []byte) (Opened, error) {
+	open, err := rs.waiting.find(id, caller.Actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
 	}
 
-	if err := rs.takeCard(ctx, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
+	if err := rs.takeCard(ctx, caller, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		if err := r.use(ctx, opening); err != nil {
 			return err
 		}
@@ -247,11 +247,11 @@ func (rs *Restores) GiveCard(ctx context.Context, actor fsm.Actor, id string, an
 		return Opened{}, err
 	}
 
-	return rs.Opened(actor, id)
+	return rs.Opened(caller.Actor, id)
 }
 
 // takeCard accepts a card's answer as an audited act. After the last required card it calls opened, which must end the round.
-func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
+func (rs *Restores) takeCard(ctx context.Context, caller fsm.Caller, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
 	if r == nil {
 		return acts.Refuse("this backup needs no smart cards")
 	}
@@ -264,11 +264,13 @@ func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, ope
 
 	answer, err := card.ParseAnswer(text)
 	if err != nil {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: r.read.Actor, Act: fsm.NoteWrongCard, Object: r.read.Object, Detail: "malformed answer; " + r.read.Detail})
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: fsm.NoteWrongCard, Object: r.read.Object,
+			Detail: "malformed answer; " + r.read.Detail})
 		return acts.Refusing(err)
 	}
 
 	act := r.read
+	act.Caller = caller
 	which := "card " + fsm.CardCheck(answer.Point)
 	if slices.Contains(r.round.SharesOf(answer.Point), answer.Share) && r.names[answer.Share] != "" {
 		which += " of " + r.names[answer.Share]

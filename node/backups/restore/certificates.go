@@ -107,7 +107,7 @@ func takeCertificates(wanted map[slotKey]Key) (keys []slotKey) {
 
 // restoreCertificates imports the certificates of some keys. Like importParts, it returns the jobs of earlier attempts too, and a key that
 // has to wait does not stop the others.
-func (rs *Restores) restoreCertificates(ctx context.Context, open openBackup, keys []slotKey) (jobs []*acts.Job, held slotErrors) {
+func (rs *Restores) restoreCertificates(ctx context.Context, caller fsm.Caller, open openBackup, keys []slotKey) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
 	defer open.progress.turn.Unlock()
 	for _, k := range keys {
@@ -115,7 +115,7 @@ func (rs *Restores) restoreCertificates(ctx context.Context, open openBackup, ke
 		s := open.progress.of(id)
 		if s.job == nil {
 			var err error
-			if s, err = rs.restoreCertificate(ctx, open, k); err != nil {
+			if s, err = rs.restoreCertificate(ctx, caller, open, k); err != nil {
 				held = append(held, notRestored(k.slot, err))
 			}
 			open.progress.set(id, s)
@@ -130,9 +130,9 @@ func (rs *Restores) restoreCertificates(ctx context.Context, open openBackup, ke
 
 // restoreCertificate imports within the request, which carries the review and the approval. Its job only reports the result, where clients
 // expect that of each restored key.
-func (rs *Restores) restoreCertificate(ctx context.Context, open openBackup, k slotKey) (step, error) {
+func (rs *Restores) restoreCertificate(ctx context.Context, caller fsm.Caller, open openBackup, k slotKey) (step, error) {
 	s := step{slot: k.slot, keys: []string{k.fingerprint}}
-	if err := rs.around.RestoreCertificate(ctx, open.actor, k.slot, k.fingerprint, open.chains[k], open.view.Foreign); err != nil {
+	if err := rs.around.RestoreCertificate(ctx, caller, k.slot, k.fingerprint, open.chains[k], open.view.Foreign); err != nil {
 		if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
 			s.approval = e.Approval
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // Checklist returns what is left to do after the last restore, forced recovery or rollback.
-func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self()) }
+func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self().Actor) }
 
 // ChecklistFor is Checklist without the slots that an actor does not see.
 func (rs *Restores) ChecklistFor(actor fsm.Actor) (checklist.List, error) {
@@ -27,7 +27,7 @@ func (rs *Restores) ChecklistFor(actor fsm.Actor) (checklist.List, error) {
 }
 
 // Dismiss ends an item of the checklist, or some of its keys, without doing it.
-func (rs *Restores) Dismiss(ctx context.Context, actor fsm.Actor, d checklist.Dismissal) error {
+func (rs *Restores) Dismiss(ctx context.Context, caller fsm.Caller, d checklist.Dismissal) error {
 	l, err := rs.Checklist()
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (rs *Restores) Dismiss(ctx context.Context, actor fsm.Actor, d checklist.Di
 	}
 
 	for _, c := range commands {
-		if _, err := rs.h.Cluster.Apply(ctx, c, actor); err != nil {
+		if _, err := rs.h.Cluster.Apply(ctx, c, caller); err != nil {
 			return err
 		}
 	}

@@ -13,13 +13,13 @@ import (
 )
 
 // RestoreCode gives this node the authentication code of its token in a slot, from one of its own backups. It clears the recovery code.
-func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte, slot string) error {
+func (rs *Restores) RestoreCode(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte, slot string) error {
 	defer clear(typed)
-	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayManageCodes, slot); err != nil {
+	if err := fsm.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), fsm.MayManageCodes, slot); err != nil {
 		return err
 	}
 
-	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,8 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 	c, err := unlock(file, typed)
 	defer c.clear()
 	if errors.Is(err, backup.ErrCode) {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + rs.h.Name(), Detail: "wrong recovery code"})
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: fsm.NoteWrongToOpen, Object: "node/" + rs.h.Name(),
+			Detail: "wrong recovery code"})
 		return acts.Refusing(WrongCode{err})
 	}
 	if err != nil {
@@ -45,7 +46,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, actor fsm.Actor, from io.Re
 
 	for _, secret := range c.Secrets.Slots {
 		if secret.Slot == slot {
-			return rs.around.TakeCode(ctx, actor, file.Manifest.ID, secret, c.State)
+			return rs.around.TakeCode(ctx, caller, file.Manifest.ID, secret, c.State)
 		}
 	}
 	return acts.Refuse("node %s had no slot %q when this backup was created: check the label, or choose a later backup", rs.h.Name(), acts.Clipped(slot))

@@ -32,14 +32,14 @@ const maxStoredDrills = 10
 
 // Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
-func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte,
+func (rs *Restores) Drill(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte,
 	spareCards []spares.File, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
-	if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
+	if err := fsm.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
 		return nil, nil, err
 	}
 
-	code, err := rs.parseCode(actor, fsm.NoteWrongToDrill, typed)
+	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToDrill, typed)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,13 +51,13 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 		}
 	}()
 
-	b, err := rs.openKeys(actor, fsm.NoteWrongToDrill, from, size, code, slots)
+	b, err := rs.openKeys(caller.Actor, fsm.NoteWrongToDrill, from, size, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
 	b.spareCards = spareCards
 
-	plan, err := rs.planDrillTokens(actor, b, sync.OnceValues(func() (*fsm.State, error) { return backupState(b.file, code) }))
+	plan, err := rs.planDrillTokens(caller, b, sync.OnceValues(func() (*fsm.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,14 +67,14 @@ func (rs *Restores) Drill(ctx context.Context, actor fsm.Actor, from io.ReaderAt
 		return nil, nil, err
 	}
 
-	d, err := rs.prepareDrill(actor, b, io.NewSectionReader(from, 0, size), then, slots)
+	d, err := rs.prepareDrill(caller.Actor, b, io.NewSectionReader(from, 0, size), then, slots)
 	if err != nil {
 		return nil, nil, err
 	}
 
 	d.plan = plan
 	if b.file.Manifest.Level == backup.LevelCards {
-		waits, err := rs.askDrillCards(ctx, d, code)
+		waits, err := rs.askDrillCards(ctx, caller, d, code)
 		return nil, waits, err
 	}
 
@@ -111,7 +111,7 @@ func (rs *Restores) prepareDrill(actor fsm.Actor, b backupKeys, file io.Reader, 
 
 	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + fsm.NewID()[:8]
 	m := b.file.Manifest
-	act := acts.Act{Actor: actor, Permission: fsm.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
+	act := acts.Act{Caller: actor.Unreviewed(), Permission: fsm.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
 		Detail: fmt.Sprintf("%s in the backup that node %s created at %s", acts.Plural(total, "key"), m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, b.packages...)
 	d := preparedDrill{id: id, actor: actor, act: act, backup: b, total: total,

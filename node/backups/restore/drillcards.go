@@ -58,13 +58,13 @@ func (l *cardDrills) find(id string, actor fsm.Actor) (cardDrill, error) {
 }
 
 // askDrillCards asks the cards to open the backup key.
-func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *backup.Code) (*Opened, error) {
+func (rs *Restores) askDrillCards(ctx context.Context, caller fsm.Caller, p preparedDrill, code *backup.Code) (*Opened, error) {
 	m := p.backup.file.Manifest
 	now := rs.h.Now().UTC()
 	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
 	var err error
-	if d.cards, err = rs.askCards(ctx, p.actor, p.backup, code, d.view.Until, []*syncpkg.Package{}, true); err != nil {
+	if d.cards, err = rs.askCards(ctx, caller, p.backup, code, d.view.Until, []*syncpkg.Package{}, true); err != nil {
 		return nil, err
 	}
 	rs.cardDrills.put(d)
@@ -82,14 +82,14 @@ func (rs *Restores) WaitingDrill(actor fsm.Actor, id string) (Opened, error) {
 }
 
 // GiveDrillCard accepts a card's answer. The last required one starts the drill, whose job is Drill in the result.
-func (rs *Restores) GiveDrillCard(ctx context.Context, actor fsm.Actor, id string, answer []byte) (Opened, error) {
-	d, err := rs.cardDrills.find(id, actor)
+func (rs *Restores) GiveDrillCard(ctx context.Context, caller fsm.Caller, id string, answer []byte) (Opened, error) {
+	d, err := rs.cardDrills.find(id, caller.Actor)
 	if err != nil {
 		return Opened{}, err
 	}
 
 	v := d.view
-	if err := rs.takeCard(ctx, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
+	if err := rs.takeCard(ctx, caller, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		v.Drill = rs.startDrill(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
 		r.round = nil // the job closes the round
 		return nil

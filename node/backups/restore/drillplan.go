@@ -20,7 +20,7 @@ type slotPlan struct {
 // planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did, even
 // briefly. It also refuses key types that no HSM here is known to support, because their failure would discredit a good backup. The
 // function then returns the state in the backup.
-func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (*fsm.State, error)) (map[string]slotPlan, error) {
+func (rs *Restores) planDrillTokens(caller fsm.Caller, b backupKeys, then func() (*fsm.State, error)) (map[string]slotPlan, error) {
 	module := rs.around.AdminModule()
 	from := b.file.Manifest.Node
 	s := rs.h.State()
@@ -53,7 +53,7 @@ func (rs *Restores) planDrillTokens(actor fsm.Actor, b backupKeys, then func() (
 				return nil, err
 			}
 			plan.obstacle = notAlone // a drill asks for no approval, so it must not do what would need one
-			if (sameToken(slot, me, s, before) && (from == me || lacks != "")) || rs.mayBring(actor, b, slot, purposes{s, then}) {
+			if (sameToken(slot, me, s, before) && (from == me || lacks != "")) || rs.mayBring(caller, b, slot, purposes{s, then}) {
 				plan.obstacle = rs.drillObstacle(b, slot)
 			}
 		}
@@ -109,7 +109,7 @@ func sameToken(slot, node string, now, then *fsm.State) bool {
 }
 
 // mayBring reports whether each key of a slot is on its token already, or the actor could restore it there without approval.
-func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses purposes) bool {
+func (rs *Restores) mayBring(caller fsm.Caller, b backupKeys, slot string, uses purposes) bool {
 	s := uses.now
 	me := rs.h.Name()
 	if b.file.Manifest.Cluster.ID != s.Cluster.ID || s.Slots[slot].Seats[me].Waits {
@@ -126,7 +126,7 @@ func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses pu
 				absent.Keys = append(absent.Keys, Key{Key: coverage.KeyName{Fingerprint: k.Fingerprint()}})
 			}
 		}
-		if len(absent.Keys) > 0 && (uses.add(absent, p) != nil || !rs.restoresAlone(actor, absent)) {
+		if len(absent.Keys) > 0 && (uses.add(absent, p) != nil || !rs.restoresAlone(caller, absent)) {
 			return false
 		}
 	}
@@ -135,7 +135,7 @@ func (rs *Restores) mayBring(actor fsm.Actor, b backupKeys, slot string, uses pu
 }
 
 // restoresAlone reports whether the actor could restore these keys to their slot without anybody's approval.
-func (rs *Restores) restoresAlone(actor fsm.Actor, slot Slot) bool {
+func (rs *Restores) restoresAlone(caller fsm.Caller, slot Slot) bool {
 	var prints []string
 	wanted := map[slotKey]Key{}
 	for _, k := range slot.Keys {
@@ -143,9 +143,10 @@ func (rs *Restores) restoresAlone(actor fsm.Actor, slot Slot) bool {
 		wanted[slotKey{slot.Slot, k.Key.Fingerprint}] = k
 	}
 	s := rs.h.State()
-	act := rs.restoreAct(actor, Opened{}, slot.Slot, prints, wanted)
+	act := rs.restoreAct(caller, Opened{}, slot.Slot, prints, wanted)
 	act.ID = fsm.NewID()
-	return rs.mayRestore(actor, []string{slot.Slot}) == nil && s.CheckUses(act, actor) == nil && !s.NeedsApproval(act, actor, rs.h.Name(), rs.h.Now())
+	return rs.mayRestore(caller.Actor, []string{slot.Slot}) == nil && s.CheckUses(act, caller.Actor) == nil &&
+		!s.NeedsApproval(act, caller.Actor, rs.h.Name(), rs.h.Now())
 }
 
 const notAlone = "its token does not have these keys, and restoring them there needs an approval, a confirmation or another role: " +

@@ -37,7 +37,7 @@ func TestRestoredKeyBringsItsRecipients(t *testing.T) {
 	id := m.open(autoSlot).ID
 
 	fp := recordedKey("automatic").Fingerprint
-	open := must(m.waiting.find(id, console, m.h.Now()))
+	open := must(m.waiting.find(id, console.Actor, m.h.Now()))
 	open.exported[fp] = []fsm.Exported{{Key: fp, Label: "theirs", Slot: "isolated", Recipient: "kms", By: "account/sam", Result: fsm.Done}}
 	open.exported["other"] = []fsm.Exported{{Key: "other", Slot: autoSlot, Recipient: "kms", Result: fsm.Done}}
 	_, err := m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
@@ -60,7 +60,7 @@ func TestManyRecordsOfExportsPrecedeThePackage(t *testing.T) {
 
 	const records = 5000
 	fp := recordedKey("automatic").Fingerprint
-	open := must(m.waiting.find(id, console, m.h.Now()))
+	open := must(m.waiting.find(id, console.Actor, m.h.Now()))
 	for i := range records {
 		open.exported[fp] = append(open.exported[fp], fsm.Exported{Key: fp, Slot: autoSlot, Fingerprint: fmt.Sprintf("%064x", i), Result: fsm.Done})
 	}

@@ -35,7 +35,7 @@ const wrongCode = "ZYXW-VTSR-QPNM-KJHG-FEDC-BA98-7654-3210"
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
 )
 
 // must returns a value whose creation can fail only if the test itself is wrong.
@@ -147,9 +147,9 @@ func (m *machine) KeepFile(file []byte, _ bool) (coverage.Staged, error) {
 
 func (m *machine) Discard(coverage.Staged) error { return errors.New("no package was to be discarded") }
 
-func (m *machine) Import(_ context.Context, actor fsm.Actor, digest string) (*acts.Job, error) {
+func (m *machine) Import(_ context.Context, caller fsm.Caller, digest string) (*acts.Job, error) {
 	m.imports = append(m.imports, digest)
-	return m.h.Jobs.Start("import", digest, actor, func(context.Context, *acts.Progress) error { return nil }), nil
+	return m.h.Jobs.Start("import", digest, caller.Actor, func(context.Context, *acts.Progress) error { return nil }), nil
 }
 
 // open opens slots of the recording for the console.
@@ -162,9 +162,9 @@ func (m *machine) open(slots ...string) Opened {
 	return opened
 }
 
-func (m *machine) openAs(actor fsm.Actor, code []byte, slots ...string) (Opened, error) {
+func (m *machine) openAs(caller fsm.Caller, code []byte, slots ...string) (Opened, error) {
 	file := bytes.NewReader(recorded().file)
-	return m.Open(m.t.Context(), actor, file, file.Size(), code, nil, slots...)
+	return m.Open(m.t.Context(), caller, file, file.Size(), code, nil, slots...)
 }
 
 // sent returns the commands of a type that the cluster has accepted.
@@ -188,7 +188,7 @@ type replica struct {
 func (r replica) State() *fsm.State      { return r.machine.state }
 func (r replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Caller) (uint64, error) {
 	m := r.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()

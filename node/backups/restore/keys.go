@@ -186,8 +186,8 @@ type Choice struct {
 // Restore imports keys from an opened backup, and returns the imports. If some slots cannot be restored now, it returns the other
 // imports and an error that names these slots. The backup then stays open, and repeating the choice continues. If no keys are named,
 // slots with a Problem and refused keys are skipped without an error.
-func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*acts.Job, error) {
-	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
+func (rs *Restores) Restore(ctx context.Context, caller fsm.Caller, r Choice) ([]*acts.Job, error) {
+	open, err := rs.waiting.find(r.ID, caller.Actor, rs.h.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -199,17 +199,17 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 	if err != nil {
 		return nil, err
 	}
-	if err := local.Confirm(ctx, open.consequences(r, wanted)...); err != nil {
+	if err := local.Confirm(caller, open.consequences(r, wanted)...); err != nil {
 		return nil, err
 	}
 
 	uncertified := takeCertificates(wanted)
-	for _, act := range rs.restoreActs(actor, open.view, wanted) {
-		local.Announce(ctx, act)
+	for _, act := range rs.restoreActs(caller, open.view, wanted) {
+		local.Announce(caller, act)
 	}
 
-	jobs, held := rs.restoreCertificates(ctx, open, uncertified)
-	imports, heldImports := rs.importParts(ctx, open, wanted)
+	jobs, held := rs.restoreCertificates(ctx, caller, open, uncertified)
+	imports, heldImports := rs.importParts(ctx, caller, open, wanted)
 	jobs = append(jobs, imports...)
 	if held = slices.Concat(held, heldImports, blocked); len(held) > 0 {
 		return jobs, held
@@ -220,8 +220,8 @@ func (rs *Restores) Restore(ctx context.Context, actor fsm.Actor, r Choice) ([]*
 
 // Preview returns an opened backup with the keys selected that Restore would import, or the error with which it would refuse the
 // choice. It asks for no cards and no approval, and changes no token.
-func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
-	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
+func (rs *Restores) Preview(caller fsm.Caller, r Choice) (Opened, error) {
+	open, err := rs.waiting.find(r.ID, caller.Actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
 	}
@@ -234,8 +234,8 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 		return Opened{}, err
 	}
 
-	for _, act := range rs.restoreActs(actor, open.view, wanted) {
-		if err := rs.h.State().CheckUses(act, actor); err != nil {
+	for _, act := range rs.restoreActs(caller, open.view, wanted) {
+		if err := rs.h.State().CheckUses(act, caller.Actor); err != nil {
 			blocked = append(blocked, notRestored(act.Slot, err))
 		}
 	}
@@ -244,18 +244,18 @@ func (rs *Restores) Preview(actor fsm.Actor, r Choice) (Opened, error) {
 		return Opened{}, blocked
 	}
 	open.progress.selects(wanted)
-	return rs.Opened(actor, r.ID)
+	return rs.Opened(caller.Actor, r.ID)
 }
 
 // restoreActs returns an act for each slot with wanted keys, to check or review a restore before it begins.
-func (rs *Restores) restoreActs(actor fsm.Actor, from Opened, wanted map[slotKey]Key) (list []*fsm.BeginAct) {
+func (rs *Restores) restoreActs(caller fsm.Caller, from Opened, wanted map[slotKey]Key) (list []*fsm.BeginAct) {
 	bySlot := map[string][]string{}
 	for k := range wanted {
 		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
 	}
 
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
-		act := rs.restoreAct(actor, from, slot, bySlot[slot], wanted)
+		act := rs.restoreAct(caller, from, slot, bySlot[slot], wanted)
 		act.ID = fsm.NewID()
 		list = append(list, act)
 	}
@@ -349,7 +349,7 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 }
 
 // restoreAct returns the command that begins the audited restore of some keys of a slot.
-func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints []string, wanted map[slotKey]Key) *fsm.BeginAct {
+func (rs *Restores) restoreAct(caller fsm.Caller, from Opened, slot string, prints []string, wanted map[slotKey]Key) *fsm.BeginAct {
 	var names []fsm.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
 		key := wanted[slotKey{slot, fp}].Key
@@ -359,7 +359,7 @@ func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
 		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	kinds, _ := usesOf(slot, prints, wanted)
-	begin := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
+	begin := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
 	begin.Keys = fsm.ListOf(names...)
 	begin.Nodes = fsm.ListOf(rs.h.Name())
 	begin.Brings = from.Foreign
@@ -367,8 +367,7 @@ func (rs *Restores) restoreAct(actor fsm.Actor, from Opened, slot string, prints
 }
 
 // packRestored encrypts, signs, stores and records the package for a slot, and returns the digest of its file.
-func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part, wanted map[slotKey]Key) (digest string, err error) {
-	actor := open.actor
+func (rs *Restores) packRestored(ctx context.Context, caller fsm.Caller, open openBackup, part part, wanted map[slotKey]Key) (digest string, err error) {
 	from := open.view
 	content := rewrap.Join(rs.h.Name(), part.bundles)
 	h := part.header
@@ -383,7 +382,7 @@ func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part
 	}
 
 	_, b.Uses = usesOf(h.Slot, prints, wanted)
-	err = rs.h.Acts.DoAs(ctx, actor, rs.restoreAct(actor, from, h.Slot, prints, wanted), func() error {
+	err = rs.h.Acts.DoAs(ctx, caller, rs.restoreAct(caller, from, h.Slot, prints, wanted), func() error {
 		if err := rs.adoptExports(ctx, h.Slot, open.newExports(rs.h.State(), h.Slot, prints)); err != nil {
 			return err
 		}
@@ -412,7 +411,7 @@ func (rs *Restores) packRestored(ctx context.Context, open openBackup, part part
 
 		rs.h.Fault("restore: kept")
 		_, err = rs.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
-			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, actor)
+			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, caller)
 		if err != nil {
 			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))
 		}

@@ -30,20 +30,20 @@ import (
 // Open opens the keys in a backup with the recovery code, which it clears. It previews a restore of the named slots, or of all by
 // default. It verifies the backup before the HSM sees any of it, and imports no key. spareCards has the files that let newer spare cards
 // open the backup.
-func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt, size int64, typed []byte,
+func (rs *Restores) Open(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte,
 	spareCards []spares.File, slots ...string) (Opened, error) {
 	defer clear(typed)
-	if err := rs.mayRestore(actor, slots); err != nil {
+	if err := rs.mayRestore(caller.Actor, slots); err != nil {
 		return Opened{}, err
 	}
 
-	code, err := rs.parseCode(actor, fsm.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToOpen, typed)
 	if err != nil {
 		return Opened{}, err
 	}
 	defer code.Clear()
 
-	b, err := rs.openKeys(actor, fsm.NoteWrongToOpen, from, size, code, slots)
+	b, err := rs.openKeys(caller.Actor, fsm.NoteWrongToOpen, from, size, code, slots)
 	if err != nil {
 		return Opened{}, err
 	}
@@ -51,7 +51,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife),
+	r := openBackup{actor: caller.Actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut, Warning: laterState(rs.h.State(), m)}}
 
@@ -63,7 +63,7 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 	}
 
 	for _, p := range b.packages {
-		if !rs.h.State().Sees(actor, p.Head.Header.Slot) {
+		if !rs.h.State().Sees(caller.Actor, p.Head.Header.Slot) {
 			continue
 		}
 
@@ -77,14 +77,14 @@ func (rs *Restores) Open(ctx context.Context, actor fsm.Actor, from io.ReaderAt,
 		}
 		markWeakened(rs.h.State(), rs.h.Name(), slot)
 
-		slot.Problem = rs.slotProblem(ctx, actor, b, p, slot.Problem)
+		slot.Problem = rs.slotProblem(ctx, caller.Actor, b, p, slot.Problem)
 		if slot.Problem == "" {
 			ready = append(ready, p)
 		}
 		r.view.Slots = append(r.view.Slots, slot)
 	}
 
-	if err := rs.recordOpening(ctx, actor, b, ready, func() error { return rs.rewrapOrAsk(ctx, &r, b, code, ready) }); err != nil {
+	if err := rs.recordOpening(ctx, caller, b, ready, func() error { return rs.rewrapOrAsk(ctx, caller, &r, b, code, ready) }); err != nil {
 		return Opened{}, err
 	}
 
@@ -115,7 +115,7 @@ func (rs *Restores) slotProblem(ctx context.Context, actor fsm.Actor, b backupKe
 }
 
 // rewrapOrAsk rewraps some packages for the tokens of their slots, or asks for the smart cards that this needs.
-func (rs *Restores) rewrapOrAsk(ctx context.Context, r *openBackup, b backupKeys, code *backup.Code, ready []*syncpkg.Package) (err error) {
+func (rs *Restores) rewrapOrAsk(ctx context.Context, caller fsm.Caller, r *openBackup, b backupKeys, code *backup.Code, ready []*syncpkg.Package) (err error) {
 	if len(ready) == 0 {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (rs *Restores) rewrapOrAsk(ctx context.Context, r *openBackup, b backupKeys
 		return err
 	}
 
-	if r.cards, err = rs.askCards(ctx, r.actor, b, code, r.view.Until, ready, false); err != nil {
+	if r.cards, err = rs.askCards(ctx, caller, b, code, r.view.Until, ready, false); err != nil {
 		return err
 	}
 
@@ -139,17 +139,17 @@ func (rs *Restores) rewrapOrAsk(ctx context.Context, r *openBackup, b backupKeys
 }
 
 // recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
-func (rs *Restores) recordOpening(ctx context.Context, actor fsm.Actor, b backupKeys, packages []*syncpkg.Package, f func() error) error {
+func (rs *Restores) recordOpening(ctx context.Context, caller fsm.Caller, b backupKeys, packages []*syncpkg.Package, f func() error) error {
 	if len(packages) == 0 {
 		return f()
 	}
 	m := b.file.Manifest
 	p := packages[0]
-	act := acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
+	act := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
 		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s",
 			acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, p)
-	return rs.h.Acts.DoLocally(ctx, act, func() error { return rs.recordOpening(ctx, actor, b, packages[1:], f) })
+	return rs.h.Acts.DoLocally(ctx, act, func() error { return rs.recordOpening(ctx, caller, b, packages[1:], f) })
 }
 
 // disclosure is rewrap.Disclosure for packages of a backup. It also considers the current security levels, because a slot may have

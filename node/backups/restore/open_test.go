@@ -73,7 +73,7 @@ func TestOfficerOpensOnlyTheirOwnSlots(t *testing.T) {
 	m := newMachine(t, autoSlot, caSlot)
 	m.state.Slots["team"] = fsm.Slot{Label: "team", Isolated: true}
 	m.state.Accounts = map[string]fsm.Account{"cleo": {Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{autoSlot}}}}}
-	cleo := fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"}
+	cleo := fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"}.Unreviewed()
 
 	if _, err := m.openAs(cleo, []byte(recorded().Recovery), caSlot); !errors.Is(err, fsm.Denied) {
 		t.Errorf("naming another slot: got %v, want it denied", err)

@@ -84,7 +84,7 @@ func (p *progress) show(slots []Slot) []Slot {
 
 // importParts starts an import for each part with wanted keys. It returns the jobs, including those of earlier attempts. A part that
 // cannot be imported now does not stop the others.
-func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
+func (rs *Restores) importParts(ctx context.Context, caller fsm.Caller, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
 	defer open.progress.turn.Unlock()
 	last := map[string]*acts.Job{} // by slot
@@ -98,7 +98,7 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 			_, _ = rs.h.Jobs.Wait(ctx, before) // the job reports its own result
 		}
 
-		s, err := rs.advance(ctx, open, part, wanted)
+		s, err := rs.advance(ctx, caller, open, part, wanted)
 		open.progress.set(part.header.ID, s)
 		if s.job != nil {
 			jobs = append(jobs, s.job)
@@ -113,7 +113,7 @@ func (rs *Restores) importParts(ctx context.Context, open openBackup, wanted map
 }
 
 // advance takes one part as far as it can go now: it creates the package if there is none yet, and then starts its import.
-func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
+func (rs *Restores) advance(ctx context.Context, caller fsm.Caller, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
 	var keys []string
 	for _, p := range part.bundles {
 		for _, k := range p.Keys {
@@ -127,7 +127,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 		if _, err := rs.around.Slots.Token(s.slot); err != nil { // fail on a closed slot before an approval is used up
 			return s, err
 		}
-		if s.digest, err = rs.packRestored(ctx, open, part, wanted); err != nil {
+		if s.digest, err = rs.packRestored(ctx, caller, open, part, wanted); err != nil {
 			if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
 				s.approval = e.Approval
 			}
@@ -136,7 +136,7 @@ func (rs *Restores) advance(ctx context.Context, open openBackup, part part, wan
 	}
 
 	if s.job == nil {
-		if s.job, err = rs.around.Sync.Import(ctx, open.actor, s.digest); err != nil {
+		if s.job, err = rs.around.Sync.Import(ctx, caller, s.digest); err != nil {
 			return s, fmt.Errorf("they are in a package on this node, which can be imported later: %w", err)
 		}
 	}

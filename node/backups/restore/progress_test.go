@@ -43,7 +43,7 @@ func TestRepeatedChoiceImportsEachPartOnce(t *testing.T) {
 	if !errors.Is(err, fsm.NeedsApproval) || len(jobs) != 1 {
 		t.Fatalf("got %d imports and %v, want that the slot which waits does not stop the other", len(jobs), err)
 	}
-	opened, err := m.Opened(console, choice.ID)
+	opened, err := m.Opened(console.Actor, choice.ID)
 	if err != nil || opened.Slots[0].Keys[0].Approval != "request-1" {
 		t.Fatalf("got %+v and %v, want the backup open, with the request for approval", opened, err)
 	}

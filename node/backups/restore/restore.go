@@ -44,11 +44,11 @@ type Around struct {
 
 	Learn func(backup.Manifest, *fsm.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
-	TakeCode func(ctx context.Context, actor fsm.Actor, backup string, from slots.Secret, then *fsm.State) error
+	TakeCode func(ctx context.Context, caller fsm.Caller, backup string, from slots.Secret, then *fsm.State) error
 
-	RestoreCertificate func(ctx context.Context, actor fsm.Actor, slot, fingerprint string, chain [][]byte, foreign bool) error
+	RestoreCertificate func(ctx context.Context, caller fsm.Caller, slot, fingerprint string, chain [][]byte, foreign bool) error
 
-	Deactivate    func(ctx context.Context, actor fsm.Actor, slot string) error
+	Deactivate    func(ctx context.Context, caller fsm.Caller, slot string) error
 	HasKeysToSeal func(s *fsm.State, slot string) bool
 }
 
@@ -62,7 +62,7 @@ type Sync interface {
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(coverage.Staged) error
-	Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error)
+	Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.

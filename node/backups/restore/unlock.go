@@ -15,12 +15,12 @@ import (
 
 // An Unlocking is a use of a backup key for the domain of a slot.
 type Unlocking struct {
-	Actor fsm.Actor
-	Slot  string
-	Lock  hsm.Lock
-	Code  *backup.Code // needed only during Unlock
-	Cards bool         // smart cards open the lock
-	Use   func(context.Context, *hsm.Opening) error
+	Caller fsm.Caller
+	Slot   string
+	Lock   hsm.Lock
+	Code   *backup.Code // needed only during Unlock
+	Cards  bool         // smart cards open the lock
+	Use    func(context.Context, *hsm.Opening) error
 }
 
 // Unlock opens a backup key and calls u.Use with it. If opening needs smart cards, it returns an Opened instead, and GiveCard does
@@ -31,7 +31,7 @@ func (rs *Restores) Unlock(ctx context.Context, u Unlocking) (*Opened, error) {
 	}
 	opening, err := rs.openBackupKey(ctx, u.Lock, u.Code)
 	if errors.Is(err, hsm.WrongHolder) {
-		return nil, rs.WrongCode(u.Actor, u.Slot, "this recovery code does not open the key domain")
+		return nil, rs.WrongCode(u.Caller.Actor, u.Slot, "this recovery code does not open the key domain")
 	}
 	if err != nil {
 		return nil, err
@@ -52,10 +52,10 @@ func RefuseCode(why string) error { return acts.Refusing(WrongCode{errors.New(wh
 func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, error) {
 	s := rs.h.State()
 	now := rs.h.Now().UTC()
-	r := openBackup{actor: u.Actor, progress: &progress{steps: map[string]step{}},
+	r := openBackup{actor: u.Caller.Actor, progress: &progress{steps: map[string]step{}},
 		view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
-	by := cardAsker{u.Actor, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
+	by := cardAsker{u.Caller, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
 	var err error
 	if r.cards, err = rs.collect(ctx, by, u.Lock, nil, request, holderNames(u.Lock, s.Backup)); err != nil {
 		return nil, err

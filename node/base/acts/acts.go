@@ -34,7 +34,7 @@ func newRecorder(h *Host) *Recorder {
 
 // An Act is an audited action. The audit log shows its name and object.
 type Act struct {
-	Actor      fsm.Actor
+	Caller     fsm.Caller
 	Permission fsm.Permission
 	Name       string // "slot.activate"
 	Object     string // "slot/payments"
@@ -104,9 +104,9 @@ func Refusing(err error) error { return refusal{err} }
 
 // AskFor requests approval, if a policy requires it, for an act that a job is about to begin, so that the requester learns of
 // it at once. begin must equal the later record, except for its ID.
-func (a *Recorder) AskFor(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct) error {
+func (a *Recorder) AskFor(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct) error {
 	begin.ID = fsm.NewID()
-	return a.h.Cluster.Ask(ctx, begin, actor)
+	return a.h.Cluster.Ask(ctx, begin, caller)
 }
 
 // Begin returns the first record of an act.
@@ -133,26 +133,26 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 	if act.Unabridged && len(act.Detail) > maxDetail && a.needsApproval(act) {
 		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), maxDetail)
 	}
-	return a.Run(ctx, act.Actor, act.Begin(""), act.outcome, f)
+	return a.Run(ctx, act.Caller, act.Begin(""), act.outcome, f)
 }
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
 func (a *Recorder) needsApproval(act Act) bool {
-	return a.h.State().NeedsApproval(act.Begin(""), act.Actor, a.h.Name(), time.Now())
+	return a.h.State().NeedsApproval(act.Begin(""), act.Caller.Actor, a.h.Name(), time.Now())
 }
 
 // DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
-func (a *Recorder) DoAs(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, f func() error) error {
-	return a.DoWithOutcome(ctx, actor, begin, func() string { return "" }, f)
+func (a *Recorder) DoAs(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, f func() error) error {
+	return a.DoWithOutcome(ctx, caller, begin, func() string { return "" }, f)
 }
 
 // DoWithOutcome is DoAs for an act whose success record has a detail. outcome is called once f has succeeded.
-func (a *Recorder) DoWithOutcome(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, outcome func() string, f func() error) error {
-	return a.Run(ctx, actor, begin, Act{OutcomeOf: outcome}.outcome, f)
+func (a *Recorder) DoWithOutcome(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, outcome func() string, f func() error) error {
+	return a.Run(ctx, caller, begin, Act{OutcomeOf: outcome}.outcome, f)
 }
 
 // Run is DoWithOutcome for an act that may create a key.
-func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct, outcome func() Outcome, f func() error) error {
+func (a *Recorder) Run(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, outcome func() Outcome, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 	begin.ID = id
 
 	// After fsm.Behind the act is recorded, and this node sees that a moment later.
-	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, fsm.Behind) {
+	if _, err := a.h.Cluster.Apply(ctx, begin, caller); err != nil && !errors.Is(err, fsm.Behind) {
 		if errors.Is(err, fsm.Uncertain) { // only the record is uncertain
 			err = &fsm.Error{Code: fsm.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
 		}
@@ -177,10 +177,10 @@ func (a *Recorder) Run(ctx context.Context, actor fsm.Actor, begin *fsm.BeginAct
 		err = f()
 	}
 	if err != nil {
-		a.end(id, actor, Outcome{}, err)
+		a.end(id, caller.Actor, Outcome{}, err)
 		return err
 	}
-	a.end(id, actor, outcome(), nil)
+	a.end(id, caller.Actor, outcome(), nil)
 	return nil
 }
 
@@ -269,20 +269,20 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 
 // doAlone is DoLocally without a quorum.
 func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
-	if err := a.h.State().CheckAPIToken(act.Actor, a.h.Now()); err != nil {
+	if err := a.h.State().CheckAPIToken(act.Caller.Actor, a.h.Now()); err != nil {
 		return err
 	}
-	if err := fsm.Authorize(a.h.State(), act.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
+	if err := fsm.Authorize(a.h.State(), act.Caller.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}
 
-	if err := a.h.State().CheckUses(act.Begin(""), act.Actor); err != nil {
+	if err := a.h.State().CheckUses(act.Begin(""), act.Caller.Actor); err != nil {
 		return err
 	}
 	if a.needsApproval(act) {
 		return Refuse("this needs approval, which is not possible while the cluster has no majority: wait until it has")
 	}
-	if err := a.h.State().Review(ctx, act.Begin(""), act.Actor); err != nil {
+	if err := a.h.State().Review(ctx, act.Begin(""), act.Caller); err != nil {
 		return err
 	}
 
@@ -291,14 +291,14 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	begin := &fsm.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: fsm.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
 
-	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Actor}); err != nil {
+	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Caller.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)
 		a.ended(id, Outcome{}, err)
 		return err
 	}
 
 	err := f()
-	a.enqueue(outboxRecord{End: a.ended(id, Outcome{Detail: act.Outcome}, err), Actor: act.Actor})
+	a.enqueue(outboxRecord{End: a.ended(id, Outcome{Detail: act.Outcome}, err), Actor: act.Caller.Actor})
 	return err
 }
 
@@ -318,7 +318,7 @@ func (a *Recorder) Note(ctx context.Context, actor fsm.Actor, act, object, resul
 		return err
 	}
 	n.Detail = Line("at " + at.Format(time.RFC3339) + " without a quorum; " + detail)
-	return a.enqueue(outboxRecord{Note: n, Actor: a.h.Self()})
+	return a.enqueue(outboxRecord{Note: n, Actor: a.h.Self().Actor})
 }
 
 // IsRefusal reports whether err means that nothing was done, because it is not allowed or not possible. Its text is for the user.

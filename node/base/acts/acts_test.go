@@ -35,10 +35,11 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 		return err
 	}
 
-	carl := acts.Act{Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+	carl := acts.Act{Caller: fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 	recorded := func(id, alert string, began, ended fsm.Entry) {
 		t.Helper()
-		if began.ActID == "" || began.ActID != ended.ActID || (id != "" && began.ActID != id) || began.Actor != carl.Actor || ended.Actor != carl.Actor ||
+		if began.ActID == "" || began.ActID != ended.ActID || (id != "" && began.ActID != id) || began.Actor != carl.Caller.Actor ||
+			ended.Actor != carl.Caller.Actor ||
 			began.Result != fsm.Started || ended.Result != fsm.Done || began.Alert != alert || ended.Alert != "" {
 			t.Errorf("recorded as\n%+v\n%+v", began, ended)
 		}
@@ -107,7 +108,7 @@ func TestInterruptedActs(t *testing.T) {
 	h := nodetest.Host(t)
 	begin := func(id string) {
 		t.Helper()
-		open := acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + id}
+		open := acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + id}
 		if _, err := h.Cluster.Apply(t.Context(), open.Begin(id), nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
@@ -117,9 +118,9 @@ func TestInterruptedActs(t *testing.T) {
 	begin("done")
 	again := acts.NewHost(*h).Acts
 	var ran string
-	if err := again.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
+	if err := again.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
 		// Its end waits since the cluster was away, and the clock of the leader is behind that of this node.
-		if err := h.Acts.LateEnd(nodetest.Console, &fsm.EndAct{ID: "done", Result: fsm.Done}); err != nil {
+		if err := h.Acts.LateEnd(nodetest.Console.Actor, &fsm.EndAct{ID: "done", Result: fsm.Done}); err != nil {
 			return err
 		}
 		err := again.FlushOnce(t.Context())
@@ -153,7 +154,7 @@ func TestClaimsOnSlowNode(t *testing.T) {
 	slow.Cluster = nodetest.Late(h.Cluster)
 	claims := keyforms.NameClaims("web", nil)
 	for _, act := range []acts.Act{{Claims: claims}, {Reserves: claims}} {
-		act.Actor = nodetest.Console
+		act.Caller = nodetest.Console
 		act.Permission = fsm.MayManageKeys
 		act.Name = "key.create"
 		act.Object = "slot/demo"
@@ -171,7 +172,7 @@ func TestActOnSlowNode(t *testing.T) {
 	slow := *h
 	slow.Cluster = nodetest.Late(h.Cluster)
 	done := false
-	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"},
+	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"},
 		func() error { done = true; return nil })
 	if err != nil || !done || len(h.State().Acts) != 0 {
 		t.Errorf("done: %v, %v; still open: %v", done, err, h.State().Acts)
@@ -195,7 +196,7 @@ func TestLongActsDiffer(t *testing.T) {
 
 type leaderless struct{ acts.Replica }
 
-func (leaderless) Apply(context.Context, fsm.Command, fsm.Actor) (uint64, error) {
+func (leaderless) Apply(context.Context, fsm.Command, fsm.Caller) (uint64, error) {
 	return 0, &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}
 }
 
@@ -203,7 +204,7 @@ func TestNothingDoneIsSaidOnce(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	h.Cluster = leaderless{h.Cluster}
-	err := h.Acts.Do(t.Context(), acts.Act{Actor: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
+	err := h.Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
 	if !errors.Is(err, fsm.NoLeader) || err.Error() != "nothing was done: no leader answers" {
 		t.Error(err)
 	}

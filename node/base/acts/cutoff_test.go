@@ -22,10 +22,10 @@ type cutReplica struct {
 
 func (r *cutReplica) Status() cluster.Status { return cluster.Status{Quorum: !r.noticed} }
 
-func (r *cutReplica) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+func (r *cutReplica) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
 	r.noticed = true
 	if r.arrives {
-		if _, err := r.Replica.Apply(ctx, cmd, actor); err != nil {
+		if _, err := r.Replica.Apply(ctx, cmd, caller); err != nil {
 			return 0, err
 		}
 	}
@@ -41,10 +41,11 @@ func TestActOnNodeThatWasJustCutOff(t *testing.T) {
 		runs    int
 		results []string // in the audit log
 	}{
-		"no leader":         {cutReplica{answer: fsm.NoLeader}, nodetest.Console, 1, []string{fsm.Started, fsm.Done}},
-		"lost request":      {cutReplica{answer: fsm.Uncertain}, nodetest.Console, 1, []string{fsm.Started, fsm.Done}},
-		"lost answer":       {cutReplica{answer: fsm.Uncertain, arrives: true}, nodetest.Console, 1, []string{fsm.Started, fsm.Started, fsm.Done, fsm.Refused}},
-		"refused by leader": {cutReplica{answer: fsm.Denied}, nodetest.Console, 0, nil},
+		"no leader":    {cutReplica{answer: fsm.NoLeader}, nodetest.Console.Actor, 1, []string{fsm.Started, fsm.Done}},
+		"lost request": {cutReplica{answer: fsm.Uncertain}, nodetest.Console.Actor, 1, []string{fsm.Started, fsm.Done}},
+		"lost answer": {cutReplica{answer: fsm.Uncertain, arrives: true}, nodetest.Console.Actor, 1,
+			[]string{fsm.Started, fsm.Started, fsm.Done, fsm.Refused}},
+		"refused by leader": {cutReplica{answer: fsm.Denied}, nodetest.Console.Actor, 0, nil},
 		"not authorized":    {cutReplica{answer: fsm.Uncertain}, stranger, 0, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -53,7 +54,7 @@ func TestActOnNodeThatWasJustCutOff(t *testing.T) {
 			h.Cluster = &c.replica
 
 			runs := 0
-			act := acts.Act{Actor: c.actor, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+			act := acts.Act{Caller: c.actor.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 			err := h.Acts.DoLocally(t.Context(), act, func() error {
 				runs++
 				return nil

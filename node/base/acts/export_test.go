@@ -11,15 +11,15 @@ func (a *Recorder) Offline(act Act, end *fsm.EndAct) error {
 	a.mu.Lock()
 	a.own[end.ID] = end
 	a.mu.Unlock()
-	if err := a.enqueue(outboxRecord{Begin: act.Begin(end.ID), Actor: act.Actor}); err != nil {
+	if err := a.enqueue(outboxRecord{Begin: act.Begin(end.ID), Actor: act.Caller.Actor}); err != nil {
 		return err
 	}
-	return a.LateEnd(act.Actor, end)
+	return a.LateEnd(act.Caller.Actor, end)
 }
 
 // CutOff leaves in the outbox what a node leaves that was killed in the middle of an act.
 func (a *Recorder) CutOff(act Act, id string) error {
-	return a.enqueue(outboxRecord{Begin: act.Begin(id), Actor: act.Actor})
+	return a.enqueue(outboxRecord{Begin: act.Begin(id), Actor: act.Caller.Actor})
 }
 
 // LateEnd leaves the end of an act in the outbox.

@@ -55,13 +55,13 @@ func (h *Host) State() *fsm.State { return h.Cluster.State() }
 func (h *Host) StateFor(actor fsm.Actor) *fsm.State { return h.views.For(h.State(), actor) }
 
 // Apply is Cluster.Apply for callers that do not need the log index.
-func (h *Host) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error {
-	_, err := h.Cluster.Apply(ctx, cmd, actor)
+func (h *Host) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) error {
+	_, err := h.Cluster.Apply(ctx, cmd, caller)
 	return err
 }
 
 // Self returns the actor for the node's automatic actions.
-func (h *Host) Self() fsm.Actor { return fsm.Actor{Kind: fsm.ByNode, Name: h.Node} }
+func (h *Host) Self() fsm.Caller { return fsm.Actor{Kind: fsm.ByNode, Name: h.Node}.Unreviewed() }
 
 // NoSlot returns the error for a slot in which this node has no token.
 func (h *Host) NoSlot(label string) error {
@@ -73,8 +73,8 @@ type Replica interface {
 	State() *fsm.State
 	Watch() (*fsm.State, <-chan struct{})
 	Status() cluster.Status
-	Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error)
-	Ask(ctx context.Context, cmd fsm.Command, actor fsm.Actor) error
+	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
+	Ask(ctx context.Context, cmd fsm.Command, caller fsm.Caller) error
 	HandOver(to string) error
 	Reach() (cluster.Reach, error)
 	Forged() []cluster.Forged

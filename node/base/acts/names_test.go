@@ -45,7 +45,7 @@ func TestNameStaysReservedAfterFailedReport(t *testing.T) {
 	}
 
 	h.Acts.Reported("CA")
-	create := acts.Act{Actor: nodetest.Console, Permission: fsm.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{fsm.UseCA},
+	create := acts.Act{Caller: nodetest.Console, Permission: fsm.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{fsm.UseCA},
 		Reserves: []string{"name"}}
 	err := h.Acts.Do(t.Context(), create, func() error {
 		h.Acts.ReportFailed("CA")

@@ -94,7 +94,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 		if act.Node != a.h.Name() || runs || waits(id) {
 			continue
 		}
-		w := outboxRecord{End: end, Actor: a.h.Self()}
+		w := outboxRecord{End: end, Actor: a.h.Self().Actor}
 		if end.Detail != stoppedDetail { // the act has just ended, and this overtakes its own record
 			w.Actor = act.Actor
 		}

@@ -119,7 +119,7 @@ func (a *Recorder) keepWrongSecrets() {
 		w := last.summary(count)
 		detail := "at " + time.Now().UTC().Format(time.RFC3339) + ", when the node stopped; " + w.Detail
 		note := &fsm.RecordNote{Actor: w.Actor, Act: w.Act, Object: Line(w.Object), Result: fsm.Refused, Detail: Line(detail)}
-		_ = a.enqueue(outboxRecord{Note: note, Actor: a.h.Self()}) // it logs a failure
+		_ = a.enqueue(outboxRecord{Note: note, Actor: a.h.Self().Actor}) // it logs a failure
 	})
 }
 

@@ -3,7 +3,6 @@
 package local
 
 import (
-	"context"
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -32,7 +31,7 @@ type Consequence struct {
 	Confirmed bool   // the request has set that field
 }
 
-// A List collects the consequences of one request, until its review takes them.
+// A List collects the consequences of one request, until its review takes them. The fsm.Reviewer of the request embeds it.
 type List struct {
 	mu    sync.Mutex
 	items []Consequence
@@ -40,12 +39,14 @@ type List struct {
 	taken bool
 }
 
-type listKey struct{}
+func (l *List) list() *List { return l }
 
-// Collect returns a context in which Show adds to a new List.
-func Collect(ctx context.Context) (context.Context, *List) {
-	l := new(List)
-	return context.WithValue(ctx, listKey{}, l), l
+// listOf returns the List of a caller's review, or nil.
+func listOf(caller fsm.Caller) *List {
+	if r, collects := caller.Reviewer.(interface{ list() *List }); collects {
+		return r.list()
+	}
+	return nil
 }
 
 // Take returns the consequences and the announced commands. The List accepts none after that.
@@ -59,8 +60,8 @@ func (l *List) Take() ([]Consequence, []fsm.Command) {
 
 // Show adds consequences to the review of a request. If it returns true, the next command of the request runs only after a person has
 // confirmed them. It returns false if the request has no review, or is past it.
-func Show(ctx context.Context, list ...Consequence) bool {
-	l, _ := ctx.Value(listKey{}).(*List)
+func Show(caller fsm.Caller, list ...Consequence) bool {
+	l := listOf(caller)
 	if l == nil {
 		return false
 	}
@@ -75,8 +76,8 @@ func Show(ctx context.Context, list ...Consequence) bool {
 }
 
 // Announce names the commands of a request that has several. Its review, at the first one, then covers them all.
-func Announce(ctx context.Context, steps ...fsm.Command) {
-	l, _ := ctx.Value(listKey{}).(*List)
+func Announce(caller fsm.Caller, steps ...fsm.Command) {
+	l := listOf(caller)
 	if l == nil {
 		return
 	}
@@ -88,8 +89,8 @@ func Announce(ctx context.Context, steps ...fsm.Command) {
 }
 
 // Confirm is Show for consequences that nobody may cause unknowingly. A request without a review is refused unless it has set their fields.
-func Confirm(ctx context.Context, list ...Consequence) error {
-	if Show(ctx, list...) {
+func Confirm(caller fsm.Caller, list ...Consequence) error {
+	if Show(caller, list...) {
 		return nil
 	}
 	return Refusal(list...)

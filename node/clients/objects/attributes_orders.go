@@ -45,7 +45,7 @@ func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.T
 	}
 
 	fingerprints := slices.Sorted(maps.Keys(orders))
-	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.change-here", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.change-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
 		Scope:  fsm.NewScope(nil, fingerprints...)}
 

@@ -121,10 +121,10 @@ func (o *Objects) runAudited(ctx context.Context, client fsm.SigningClient, list
 	act.Object = "slot/" + client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
-		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
+		return o.h.Acts.DoAs(ctx, client.Actor().Unreviewed(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
 	}
 	begin.Claims = fsm.ListOf(claims...)
-	return o.h.Acts.Run(ctx, client.Actor(), begin, outcome, func() error { return f(begin.ID) })
+	return o.h.Acts.Run(ctx, client.Actor().Unreviewed(), begin, outcome, func() error { return f(begin.ID) })
 }
 
 // outcomeOf returns the success record of a change that has returned objects.

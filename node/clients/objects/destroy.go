@@ -106,7 +106,7 @@ func (v *clientView) removedWithKey(ref string) bool {
 // destroyKey orders the destruction in the same way as a user does. An offline node carries it out when it is back.
 func (c *change) destroyKey(ctx context.Context, k *key) error {
 	h, _ := c.reportedKey(k.fingerprint)
-	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
+	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor().Unreviewed(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
 		return refusalUnlessApplied(err)
 	}
 

@@ -125,7 +125,7 @@ func (o *Objects) applyFreezes(ctx context.Context, slot string, token *hsm.Toke
 	}
 
 	orders := o.h.State().Keys[slot][o.h.Name()].Freezing
-	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
 		Scope:  fsm.NewScope(nil, fingerprints...)}
 

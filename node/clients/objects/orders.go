@@ -159,7 +159,7 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
-	act := acts.Act{Actor: o.h.Self(), Permission: fsm.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 
 	return o.h.Acts.Do(ctx, act, func() error {

@@ -65,7 +65,7 @@ type Added struct {
 }
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
-func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added, error) {
+func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Added, error) {
 	if n.OnNodes {
 		n = withNodeDefaults(n, s.h.State().Slots[n.Slot])
 	}
@@ -112,7 +112,7 @@ func (s *Signing) Add(ctx context.Context, actor fsm.Actor, n NewClient) (Added,
 		return Added{}, err
 	}
 
-	_, err = s.h.Cluster.Apply(ctx, &fsm.AddSigningClient{Client: c, Closed: n.Closed}, actor)
+	_, err = s.h.Cluster.Apply(ctx, &fsm.AddSigningClient{Client: c, Closed: n.Closed}, caller)
 	if n.Closed { // also in the answer to a request that waits for approval
 		c.Suspended = true
 		c.SuspendedBy = fsm.OnPurpose
@@ -239,7 +239,7 @@ type ClientChange struct {
 }
 
 // Change changes what a program may sign. Its secret or certificate stays.
-func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, change ClientChange) error {
+func (s *Signing) Change(ctx context.Context, caller fsm.Caller, name string, change ClientChange) error {
 	old, err := s.Client(name)
 	if err != nil {
 		return err
@@ -286,7 +286,7 @@ func (s *Signing) Change(ctx context.Context, actor fsm.Actor, name string, chan
 	if err := s.checkKeys(c.Slot, added); err != nil {
 		return err
 	}
-	return attributeError(s.h.Apply(ctx, c, actor))
+	return attributeError(s.h.Apply(ctx, c, caller))
 }
 
 // retiredRights returns the rights of a client that nobody can choose any more. A change keeps them, because taking the right
@@ -328,17 +328,17 @@ func redact(c fsm.SigningClient) fsm.SigningClient {
 }
 
 // Revoke revokes a client on all nodes.
-func (s *Signing) Revoke(ctx context.Context, actor fsm.Actor, name string) error {
+func (s *Signing) Revoke(ctx context.Context, caller fsm.Caller, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &fsm.RevokeSigningClient{Name: name, Slot: c.Slot}, actor)
+		_, err = s.h.Cluster.Apply(ctx, &fsm.RevokeSigningClient{Name: name, Slot: c.Slot}, caller)
 	}
 	return err
 }
 
 // Resume is Open without an end.
-func (s *Signing) Resume(ctx context.Context, actor fsm.Actor, name string) error {
-	return s.Open(ctx, actor, name, 0, "")
+func (s *Signing) Resume(ctx context.Context, caller fsm.Caller, name string) error {
+	return s.Open(ctx, caller, name, 0, "")
 }
 
 // Client returns the program with a name.

@@ -12,23 +12,23 @@ import (
 // This file opens and closes clients, and ends their periods. admit.go refuses the requests of a closed client.
 
 // Open lets a client use its keys for some seconds, or with 0 until it is closed. If that needs approval, the time begins with the last one.
-func (s *Signing) Open(ctx context.Context, actor fsm.Actor, name string, seconds int, reason string) error {
+func (s *Signing) Open(ctx context.Context, caller fsm.Caller, name string, seconds int, reason string) error {
 	c, err := s.Client(name)
 	if err != nil {
 		return err
 	}
-	return s.h.Apply(ctx, &fsm.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, actor)
+	return s.h.Apply(ctx, &fsm.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, caller)
 }
 
 // Close stops a client from using keys, and returns the log index from which a node refuses it. If the cluster cannot do that now, the error
 // says how else to stop the client.
-func (s *Signing) Close(ctx context.Context, actor fsm.Actor, name, reason string) (index uint64, err error) {
+func (s *Signing) Close(ctx context.Context, caller fsm.Caller, name, reason string) (index uint64, err error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return 0, err
 	}
 
-	index, err = s.h.Cluster.Apply(ctx, &fsm.CloseSigningClient{Name: name, Slot: c.Slot, Reason: reason}, actor)
+	index, err = s.h.Cluster.Apply(ctx, &fsm.CloseSigningClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
 	const stop = "stop Keyferry on each node that runs, or deactivate the client's slot there if that is in manual mode"
 	switch {
 	case errors.Is(err, fsm.NoLeader):

@@ -40,7 +40,7 @@ func (s *Signing) newCode() (text, hash string, err error) {
 
 // NewCode gives a PKCS#11 client a new enrollment code, or a client on the nodes a new PIN. If that needs approval, the error says so, and
 // the code works once approved.
-func (s *Signing) NewCode(ctx context.Context, actor fsm.Actor, name string) (Added, error) {
+func (s *Signing) NewCode(ctx context.Context, caller fsm.Caller, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return Added{}, err
@@ -57,7 +57,7 @@ func (s *Signing) NewCode(ctx context.Context, actor fsm.Actor, name string) (Ad
 		return Added{}, err
 	}
 
-	err = s.h.Apply(ctx, issue, actor)
+	err = s.h.Apply(ctx, issue, caller)
 	if c.OnNodes && err == nil {
 		s.OnNodes.Await(ctx, name)
 	}
@@ -132,7 +132,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 // recordWrongCode records an enrollment code that does not work. The client is nil if nobody has the code.
 func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error) {
 	host, _, _ := net.SplitHostPort(c.Address)
-	w := acts.WrongSecret{Actor: s.h.Self(), Act: fsm.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
+	w := acts.WrongSecret{Actor: s.h.Self().Actor, Act: fsm.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
 		Detail: "unknown enrollment code from " + sanitize(host, 64)}
 	if k != nil {
 		w.Object = "signing-client/" + k.Name

@@ -58,7 +58,7 @@ func (s *Signing) enqueue(uses *bbolt.Bucket, items []fsm.UseItem) error {
 
 	for _, item := range items {
 		item.ID = fsm.NewID()
-		if err := fsm.Validate(&fsm.ReportUses{Items: []fsm.UseItem{item}}, s.h.Self()); err != nil {
+		if err := fsm.Validate(&fsm.ReportUses{Items: []fsm.UseItem{item}}, s.h.Self().Actor); err != nil {
 			return err
 		}
 

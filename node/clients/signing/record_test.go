@@ -46,8 +46,8 @@ func (s *fragileSite) Status() cluster.Status {
 	return status
 }
 
-func (s *fragileSite) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
-	index, err := s.Replica.Apply(ctx, cmd, actor)
+func (s *fragileSite) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+	index, err := s.Replica.Apply(ctx, cmd, caller)
 	if s.losesAnswers {
 		return 0, fsm.Uncertain
 	}

@@ -97,9 +97,9 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	return s
 }
 
-func (s *site) apply(t *testing.T, actor fsm.Actor, cmd fsm.Command) {
+func (s *site) apply(t *testing.T, caller fsm.Caller, cmd fsm.Command) {
 	t.Helper()
-	if _, err := s.h.Cluster.Apply(t.Context(), cmd, actor); err != nil {
+	if _, err := s.h.Cluster.Apply(t.Context(), cmd, caller); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -338,7 +338,7 @@ func TestApproved(t *testing.T) {
 	}
 
 	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})
-	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
+	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}.Unreviewed()
 	good := digestOf("x", "p256", ECDSA, "sha256")
 	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code"})
 	asked, _ := errors.AsType[*fsm.Error](err)
@@ -348,7 +348,7 @@ func TestApproved(t *testing.T) {
 
 	_, err = s.Sign(t.Context(), Credential{Token: made.Token}, good)
 	wants(t, "before it is approved", err, 401, "unknown_client", "")
-	s.apply(t, fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}, &fsm.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
+	s.apply(t, fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}.Unreviewed(), &fsm.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
 	if _, err := s.Sign(t.Context(), Credential{Token: made.Token}, good); err != nil {
 		t.Errorf("after it was approved: %v", err)
 	}

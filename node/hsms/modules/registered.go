@@ -207,11 +207,11 @@ func (m *Modules) slotsOf(module string) []string {
 }
 
 // Register loads a library that root has installed, and keeps it as a module if it works.
-func (m *Modules) Register(ctx context.Context, actor fsm.Actor, q NewEntry) (Entry, error) {
+func (m *Modules) Register(ctx context.Context, caller fsm.Caller, q NewEntry) (Entry, error) {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	q.Nickname = strings.TrimSpace(q.Nickname)
-	r := registration{Name: cmp.Or(q.Name, nameFrom(q.Nickname)), Nickname: q.Nickname, Library: q.Library, By: actor.String(), Time: time.Now().UTC()}
+	r := registration{Name: cmp.Or(q.Name, nameFrom(q.Nickname)), Nickname: q.Nickname, Library: q.Library, By: caller.String(), Time: time.Now().UTC()}
 	if err := m.checkRegistration(r); err != nil {
 		return Entry{}, err
 	}
@@ -234,7 +234,7 @@ func (m *Modules) Register(ctx context.Context, actor fsm.Actor, q NewEntry) (En
 		return Entry{}, err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
 		Detail: "node " + m.h.Name() + ", library " + lib.Path}
 	err = m.h.Acts.Do(ctx, act, func() error {
 		if err := m.tryModule(ctx, r); err != nil {
@@ -376,7 +376,7 @@ type Changes struct {
 var ErrDisabled = errors.New("an administrator has disabled it")
 
 // Change gives a registered module another nickname or budget of calls, disables it, or enables it again.
-func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Changes) (Entry, error) {
+func (m *Modules) Change(ctx context.Context, caller fsm.Caller, name string, q Changes) (Entry, error) {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	r, err := m.registered(name)
@@ -407,7 +407,7 @@ func (m *Modules) Change(ctx context.Context, actor fsm.Actor, name string, q Ch
 		detail = append(detail, describeCallBudget(r.CallBudget))
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
 	err = m.h.Acts.Do(ctx, act, func() error {
 		if !r.Disabled && !m.around.Registry.Runs(name) {
 			if err := m.tryModule(ctx, r); err != nil {
@@ -452,14 +452,14 @@ func (m *Modules) markSlotsDown(module string, why error) {
 }
 
 // Remove forgets a registered module that no slot uses.
-func (m *Modules) Remove(ctx context.Context, actor fsm.Actor, name string) error {
+func (m *Modules) Remove(ctx context.Context, caller fsm.Caller, name string) error {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	if _, err := m.registered(name); err != nil {
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
 	return m.h.Acts.Do(ctx, act, func() error {
 		if used := m.slotsOf(name); len(used) > 0 {
 			return acts.Refuse("slots on node %s use module %s: %s. Remove them from this node first, or disable the module", m.h.Name(), name, strings.Join(used, ", "))

@@ -135,7 +135,7 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 	// A test that does not end is repeated each minute, which would push all other jobs out of the list.
 	_, repeated := m.unfinished.Load(names[0])
 	slot := m.slotOf(mod.Name(), serial)
-	m.h.Jobs.Run(ctx, "test", "slot/"+slot, m.h.Self(), func(ctx context.Context) error {
+	m.h.Jobs.Run(ctx, "test", "slot/"+slot, m.h.Self().Actor, func(ctx context.Context) error {
 		if slot != "" && !repeated {
 			ctx = m.asJob(ctx, mod, "Preparing the test")
 		}
@@ -335,7 +335,7 @@ func (m *Modules) Tested(label string) []hsm.Ability {
 
 // TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some
 // notice a new policy only then, and keys that the old one blocked are tried again.
-func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (SlotTest, error) {
+func (m *Modules) TestSlot(ctx context.Context, caller fsm.Caller, label string) (SlotTest, error) {
 	here, err := m.around.Slots.One(label)
 	if err != nil {
 		return SlotTest{}, err
@@ -349,8 +349,8 @@ func (m *Modules) TestSlot(ctx context.Context, actor fsm.Actor, label string) (
 		return SlotTest{}, err
 	}
 
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
-	err = m.h.Jobs.Run(ctx, "test", act.Object, actor, func(ctx context.Context) error {
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
+	err = m.h.Jobs.Run(ctx, "test", act.Object, caller.Actor, func(ctx context.Context) error {
 		return m.h.Acts.DoLocally(ctx, act, func() error {
 			if err := m.awaitEarlierTest(ctx, act.Object); err != nil {
 				return err

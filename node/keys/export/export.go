@@ -51,7 +51,7 @@ type Opening struct {
 }
 
 // Open opens an export, or asks for its approval.
-func (x *Exports) Open(ctx context.Context, actor fsm.Actor, o Opening) (fsm.Export, error) {
+func (x *Exports) Open(ctx context.Context, caller fsm.Caller, o Opening) (fsm.Export, error) {
 	recipient, err := ReadRecipient(o.PublicKey)
 	if err != nil {
 		return fsm.Export{}, fsm.About("public_key", fsm.Errorf(fsm.Invalid, "%v", err))
@@ -59,7 +59,7 @@ func (x *Exports) Open(ctx context.Context, actor fsm.Actor, o Opening) (fsm.Exp
 
 	cmd := &fsm.OpenExport{Slot: o.Slot, Recipient: o.Recipient, Public: recipient.DER, Seconds: o.Seconds, Reason: o.Reason}
 	for _, name := range o.Keys {
-		fp, err := x.findKey(ctx, actor, o.Slot, name)
+		fp, err := x.findKey(ctx, caller.Actor, o.Slot, name)
 		if err == nil {
 			err = Check(x.h.State(), o.Slot, fp)
 		}
@@ -70,7 +70,7 @@ func (x *Exports) Open(ctx context.Context, actor fsm.Actor, o Opening) (fsm.Exp
 	}
 	cmd.Keys = slices.Compact(slices.Sorted(slices.Values(cmd.Keys)))
 
-	if err := x.h.Apply(ctx, cmd, actor); err != nil {
+	if err := x.h.Apply(ctx, cmd, caller); err != nil {
 		return fsm.Export{}, err
 	}
 	for _, e := range x.h.State().Exports {
@@ -82,8 +82,8 @@ func (x *Exports) Open(ctx context.Context, actor fsm.Actor, o Opening) (fsm.Exp
 }
 
 // Close closes the exports of a slot for a recipient, or for all if its name is empty.
-func (x *Exports) Close(ctx context.Context, actor fsm.Actor, slot, recipient string) error {
-	return x.h.Apply(ctx, &fsm.CloseExport{Slot: slot, Recipient: recipient}, actor)
+func (x *Exports) Close(ctx context.Context, caller fsm.Caller, slot, recipient string) error {
+	return x.h.Apply(ctx, &fsm.CloseExport{Slot: slot, Recipient: recipient}, caller)
 }
 
 // Check returns why a key of a slot cannot be exported, or nil. Beyond the cluster's rules, some token must be able to wrap it.

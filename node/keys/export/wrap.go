@@ -56,12 +56,12 @@ func OpenFor(s *fsm.State, slot, fp string, now time.Time) []fsm.Export {
 
 // Export wraps a key of this node's token for the recipient of an open export. Whatever can be foreseen is refused before the act begins,
 // because the recipient stays on record from then on.
-func (x *Exports) Export(ctx context.Context, actor fsm.Actor, r Request) (Wrapped, error) {
+func (x *Exports) Export(ctx context.Context, caller fsm.Caller, r Request) (Wrapped, error) {
 	hash, err := keywrap.ParseHash(cmp.Or(r.Hash, keywrap.HashName(crypto.SHA256)))
 	if err != nil {
 		return Wrapped{}, fsm.About("hash", fsm.Errorf(fsm.Invalid, "%v", err))
 	}
-	fp, err := x.findKey(ctx, actor, r.Slot, r.Key)
+	fp, err := x.findKey(ctx, caller.Actor, r.Slot, r.Key)
 	if err != nil {
 		return Wrapped{}, err
 	}
@@ -72,7 +72,7 @@ func (x *Exports) Export(ctx context.Context, actor fsm.Actor, r Request) (Wrapp
 
 	w := Wrapped{Slot: r.Slot, Key: fp, Label: x.h.State().LastKnown(r.Slot, x.h.Name(), fp).Label, Recipient: e.Recipient, Hash: keywrap.HashName(hash)}
 	if e.Public == nil { // the cluster refuses an act without a recipient, and records the attempt
-		return Wrapped{}, x.h.Acts.DoAs(ctx, actor, x.begin(actor, w), func() error { return acts.Refuse("no export of the key is open") })
+		return Wrapped{}, x.h.Acts.DoAs(ctx, caller, x.begin(caller, w), func() error { return acts.Refuse("no export of the key is open") })
 	}
 
 	token, key, err := x.onToken(ctx, r.Slot, fp)
@@ -86,7 +86,7 @@ func (x *Exports) Export(ctx context.Context, actor fsm.Actor, r Request) (Wrapp
 	w.Fingerprint = fsm.RecipientFingerprint(e.Public)
 	w.Type = key.Kind()
 	w.Public = key.Public
-	err = x.h.Acts.DoAs(ctx, actor, x.begin(actor, w), func() error {
+	err = x.h.Acts.DoAs(ctx, caller, x.begin(caller, w), func() error {
 		return token.Live(key).Use(ctx, func(t *hsm.Token, k hsm.Key) error {
 			data, check, err := t.WrapFor(ctx, k, e.Public, hash)
 			x.h.Fault("export: wrapped")
@@ -102,8 +102,8 @@ func (x *Exports) Export(ctx context.Context, actor fsm.Actor, r Request) (Wrapp
 }
 
 // begin returns the first record of the act that produces w.
-func (x *Exports) begin(actor fsm.Actor, w Wrapped) *fsm.BeginAct {
-	act := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.export", Object: "slot/" + w.Slot,
+func (x *Exports) begin(caller fsm.Caller, w Wrapped) *fsm.BeginAct {
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.export", Object: "slot/" + w.Slot,
 		Key: fsm.ActKey{Fingerprint: w.Key, Label: w.Label}, Kinds: []string{x.h.State().KeyKind(w.Slot, w.Key)},
 		Detail: fmt.Sprintf("to the recipient %q (SHA-256 %s), with %s: key %q (fingerprint %s) on node/%s",
 			w.Recipient, w.Fingerprint, w.Hash, acts.Clipped(w.Label), acts.Short(w.Key), x.h.Name())}

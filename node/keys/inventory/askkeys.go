@@ -257,7 +257,7 @@ func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.Sta
 }
 
 // Accept records that a key which cannot be copied stays where it is on purpose.
-func (k *Keys) Accept(ctx context.Context, actor fsm.Actor, slot, fingerprint, reason string) error {
+func (k *Keys) Accept(ctx context.Context, caller fsm.Caller, slot, fingerprint, reason string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err != nil {
 		return err
@@ -266,19 +266,19 @@ func (k *Keys) Accept(ctx context.Context, actor fsm.Actor, slot, fingerprint, r
 	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
 	accept := &fsm.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
 		NoBackup: backup == fsm.BackupNone, Backup: backup}
-	return k.h.Apply(ctx, accept, actor)
+	return k.h.Apply(ctx, accept, caller)
 }
 
 // SetPurpose changes what a key is for. kind is one of fsm.KeyKinds.
-func (k *Keys) SetPurpose(ctx context.Context, actor fsm.Actor, slot, fingerprint, kind string) error {
+func (k *Keys) SetPurpose(ctx context.Context, caller fsm.Caller, slot, fingerprint, kind string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err == nil {
-		_, err = k.h.Cluster.Apply(ctx, &fsm.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, actor)
+		_, err = k.h.Cluster.Apply(ctx, &fsm.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, caller)
 	}
 	return err
 }
 
 // ReportAgain reverts an Accept.
-func (k *Keys) ReportAgain(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
-	return k.h.Apply(ctx, &fsm.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
+func (k *Keys) ReportAgain(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
+	return k.h.Apply(ctx, &fsm.ReportKeyAgain{Slot: slot, Key: fingerprint}, caller)
 }

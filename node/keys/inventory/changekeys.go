@@ -35,7 +35,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	}
 
 	listedAs := keyforms.Fingerprint
-	if act.Actor.Kind != fsm.ByNode { // the cluster may still list an ML-DSA key under its names; orders never use those
+	if act.Caller.Kind != fsm.ByNode { // the cluster may still list an ML-DSA key under its names; orders never use those
 		former := keyforms.Formerly(objects)
 		listedAs = func(k hsm.Key) string {
 			fp := keyforms.Fingerprint(k)
@@ -61,11 +61,11 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	var unchanged error // the errors of single keys; they go into the audit log and the results, and are not returned
 	act.Scope = fsm.NewScope(nil, prints...)
 	begin := act.Begin("")
-	if act.Actor.Kind != fsm.ByNode {
+	if act.Caller.Kind != fsm.ByNode {
 		begin.Keys = fsm.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
 
-	err = k.h.Acts.DoAs(ctx, act.Actor, begin, func() error {
+	err = k.h.Acts.DoAs(ctx, act.Caller, begin, func() error {
 		for batch := range slices.Chunk(keys, hsm.MaxBatch) {
 			changed, err := f(token, ctx, batch)
 			if err != nil {

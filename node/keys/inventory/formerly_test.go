@@ -44,9 +44,9 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	former := formerFingerprints(keyforms.Formerly(after))
 
 	h := nodetest.Host(t)
-	apply := func(actor fsm.Actor, c fsm.Command) {
+	apply := func(caller fsm.Caller, c fsm.Command) {
 		t.Helper()
-		if _, err := h.Cluster.Apply(t.Context(), c, actor); err != nil {
+		if _, err := h.Cluster.Apply(t.Context(), c, caller); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -34,7 +34,7 @@ func AboutID(err error) bool { return errors.Is(err, issuing.ErrID) }
 
 // Rename renames a key on this node's token, with its public key and its certificates. Other nodes follow if the slot
 // copies keys automatically. Names that another key of the slot has are refused.
-func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint string, n NewNames) error {
+func (k *Keys) Rename(ctx context.Context, caller fsm.Caller, slot, fingerprint string, n NewNames) error {
 	n.ID = strings.ToLower(n.ID)
 	id, err := n.check()
 	if err != nil {
@@ -69,7 +69,7 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 		}
 	}
 
-	rename := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
+	rename := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
 		Renamed:  fsm.KeyNames{Label: n.Label, ID: n.ID},
 		Reserves: keyforms.NameClaims(label, id),
 		Last:     !h.Identified(), // a key without a verified identity is listed by its ID and label
@@ -100,22 +100,22 @@ func (k *Keys) Rename(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
 // confirmation: the key's label here, or its ID if it has none. A request with a loss ID needs none. The last copy
 // in the cluster is removed only with the ID of that loss, or if last is set.
-func (k *Keys) RemoveHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
-	err := k.removeHere(ctx, actor, slot, fingerprint, name, last)
+func (k *Keys) RemoveHere(ctx context.Context, caller fsm.Caller, slot, fingerprint, name string, last bool) error {
+	err := k.removeHere(ctx, caller, slot, fingerprint, name, last)
 	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copy, so this is now the last one
-		return k.removeHere(ctx, actor, slot, fingerprint, name, last)
+		return k.removeHere(ctx, caller, slot, fingerprint, name, last)
 	}
 	return err
 }
 
 // removeHere makes one attempt at RemoveHere.
-func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprint, name string, last bool) error {
+func (k *Keys) removeHere(ctx context.Context, caller fsm.Caller, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
 		return err
 	}
-	if name != cmp.Or(h.Label, h.ID) && (name != "" || !fsm.HasLossID(ctx)) {
+	if name != cmp.Or(h.Label, h.ID) && (name != "" || !caller.HasLossID()) {
 		return acts.Refuse("nothing was removed: the name of the key is %q on %s, not %q", cmp.Or(h.Label, h.ID), k.h.Name(), name)
 	}
 
@@ -125,7 +125,7 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	others = slices.DeleteFunc(others, func(other string) bool { return slices.Contains(lookalikes, other) })
-	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
+	remove := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
@@ -142,7 +142,7 @@ func (k *Keys) removeHere(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if !last {
 		begin := remove.Begin("")
 		begin.Keys = fsm.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
-		if ctx, err = k.h.ConfirmLoss(ctx, s, begin, actor, u.Refusal()); err != nil {
+		if remove.Caller, err = k.h.ConfirmLoss(ctx, s, begin, caller, u.Refusal()); err != nil {
 			return err
 		}
 	}
@@ -320,19 +320,19 @@ func (n NewNames) check() ([]byte, error) {
 }
 
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
-func (k *Keys) Destroy(ctx context.Context, actor fsm.Actor, slot, fingerprint, label, reason string) error {
+func (k *Keys) Destroy(ctx context.Context, caller fsm.Caller, slot, fingerprint, label, reason string) error {
 	if err := checkDestroyable(k.h.State(), slot, fingerprint); err != nil {
 		return err
 	}
-	if err := checkUnprotected(k.h.State(), actor, slot, fingerprint); err != nil {
+	if err := checkUnprotected(k.h.State(), caller.Actor, slot, fingerprint); err != nil {
 		return err
 	}
-	return k.h.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, actor)
+	return k.h.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, caller)
 }
 
 // Restore lets keys come back to a node where they were removed.
-func (k *Keys) Restore(ctx context.Context, actor fsm.Actor, slot, node string, fingerprints []string) error {
-	return k.h.Apply(ctx, &fsm.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, actor)
+func (k *Keys) Restore(ctx context.Context, caller fsm.Caller, slot, node string, fingerprints []string) error {
+	return k.h.Apply(ctx, &fsm.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, caller)
 }
 
 // Destroyed returns the orders to destroy keys everywhere, the newest first.

@@ -13,16 +13,16 @@ import (
 )
 
 // ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
-func (k *Keys) ConfirmLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]fsm.Vanished, error) {
-	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
+func (k *Keys) ConfirmLoss(ctx context.Context, caller fsm.Caller, slot string, names []string, reason string) ([]fsm.Vanished, error) {
+	return k.confirm(ctx, caller, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
 }
 
 // ConfirmCertificateLoss is ConfirmLoss for keys that stay, and whose certificates have vanished.
-func (k *Keys) ConfirmCertificateLoss(ctx context.Context, actor fsm.Actor, slot string, names []string, reason string) ([]fsm.Vanished, error) {
-	return k.confirm(ctx, actor, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
+func (k *Keys) ConfirmCertificateLoss(ctx context.Context, caller fsm.Caller, slot string, names []string, reason string) ([]fsm.Vanished, error) {
+	return k.confirm(ctx, caller, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
 }
 
-func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLoss, names []string) ([]fsm.Vanished, error) {
+func (k *Keys) confirm(ctx context.Context, caller fsm.Caller, cmd *fsm.ConfirmLoss, names []string) ([]fsm.Vanished, error) {
 	if len(names) == 0 || len(names) > fsm.MaxConfirmedKeys {
 		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", fsm.MaxConfirmedKeys)
 	}
@@ -51,5 +51,5 @@ func (k *Keys) confirm(ctx context.Context, actor fsm.Actor, cmd *fsm.ConfirmLos
 	}
 
 	slices.Sort(cmd.Keys) // so that an approval holds for any order
-	return chosen, k.h.Apply(ctx, cmd, actor)
+	return chosen, k.h.Apply(ctx, cmd, caller)
 }

@@ -131,19 +131,19 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
 	act.Permission = fsm.MayManageKeys
 	act.Object = "slot/" + slot
-	return i.h.State().Review(ctx, act.Begin(fsm.NewID()), act.Actor)
+	return i.h.State().Review(ctx, act.Begin(fsm.NewID()), act.Caller)
 }
 
 // Bring imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
 // the key but cannot copy it, the file is its original, and needs no label: see original.go.
-func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b BroughtKey) (Created, error) {
+func (i *Issuing) Bring(ctx context.Context, caller fsm.Caller, slot string, b BroughtKey) (Created, error) {
 	_, original := i.originalOf(slot, b.Public)
 	key, err := b.key(original)
 	if err != nil {
 		return Created{}, err
 	}
 
-	return i.bring(ctx, actor, slot, b.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
+	return i.bring(ctx, caller, slot, b.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
 		transport, err := i.receiver(ctx, slot)
 		return func(ctx context.Context, key hsm.Key) error { return b.unwrap(ctx, token, transport, key) }, err
 	})
@@ -153,7 +153,7 @@ func (i *Issuing) Bring(ctx context.Context, actor fsm.Actor, slot string, b Bro
 type storeFunc func(context.Context, hsm.Key) error
 
 // bring imports a key as an act. origin says in the audit log where it is from. prepare is called after the review, before the act.
-func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n NewKey, key hsm.Key, origin string,
+func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n NewKey, key hsm.Key, origin string,
 	prepare func(*hsm.Token) (storeFunc, error)) (Created, error) {
 	what, err := i.resolvePurpose(slot, n.Kind, func(kind string) string { return kind })
 	if err != nil {
@@ -198,7 +198,7 @@ func (i *Issuing) bring(ctx context.Context, actor fsm.Actor, slot string, n New
 		return Created{}, err
 	}
 
-	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
+	act := acts.Act{Caller: caller, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), %s, on node/%s", made.Type, n.names(key.ID), acts.Short(made.Fingerprint), origin, i.h.Name())}
 	keepsProtection, err := i.protectImport(slot, made.Fingerprint, n, &act)
 	if err != nil {

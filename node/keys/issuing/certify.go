@@ -39,38 +39,38 @@ type Certified struct {
 }
 
 // Preview returns what Certify would sign.
-func (i *Issuing) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Preview(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	if o.Placeholder {
-		return i.previewPlaceholder(ctx, actor, slot, fingerprint, o)
+		return i.previewPlaceholder(ctx, caller, slot, fingerprint, o)
 	}
 
-	_, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
+	_, d, err := i.draftOrder(ctx, caller.Actor, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
-	return i.preview(actor, slot, d)
+	return i.preview(caller, slot, d)
 }
 
 // Issue is Certify without the plan.
-func (i *Issuing) Issue(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) error {
-	_, err := i.Certify(ctx, actor, slot, fingerprint, o)
+func (i *Issuing) Issue(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) error {
+	_, err := i.Certify(ctx, caller, slot, fingerprint, o)
 	return err
 }
 
 // Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
-func (i *Issuing) Certify(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Certify(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if o.Placeholder {
-		return i.createPlaceholder(ctx, actor, slot, fingerprint, o)
+		return i.createPlaceholder(ctx, caller, slot, fingerprint, o)
 	}
 
-	h, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
+	h, d, err := i.draftOrder(ctx, caller.Actor, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
 
-	act, err := d.act(actor, o.Planned)
+	act, err := d.act(caller, o.Planned)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -242,7 +242,7 @@ func (i *Issuing) caKey(ctx context.Context, actor fsm.Actor, slot, fingerprint 
 
 // Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
 // extensions of the current certificate.
-func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprint string, w Wanted) ([]byte, error) {
+func (i *Issuing) Request(ctx context.Context, caller fsm.Caller, slot, fingerprint string, w Wanted) ([]byte, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -269,7 +269,7 @@ func (i *Issuing) Request(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	}
 
 	var request []byte
-	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.auditDetail(), partsOf(c)), Unabridged: true,
+	act := acts.Act{Caller: caller, Name: "certificate.request", Detail: detail(h.auditDetail(), partsOf(c)), Unabridged: true,
 		Kinds: []string{h.kindWith(c)}, Key: h.actKey()}
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		if request, err = c.Request(signer); err != nil {

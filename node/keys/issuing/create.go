@@ -67,25 +67,25 @@ type Created struct {
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
 // wrapped. Programs find it by label or ID, which its public key has, too.
-func (i *Issuing) Create(ctx context.Context, actor fsm.Actor, slot string, n NewKey) (Created, error) {
-	return i.CreateWith(ctx, actor, slot, n, OnDevice{})
+func (i *Issuing) Create(ctx context.Context, caller fsm.Caller, slot string, n NewKey) (Created, error) {
+	return i.CreateWith(ctx, caller, slot, n, OnDevice{})
 }
 
 // CreateWith is Create for a key that may have to stay on its device.
-func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, n NewKey, d OnDevice) (made Created, err error) {
+func (i *Issuing) CreateWith(ctx context.Context, caller fsm.Caller, slot string, n NewKey, d OnDevice) (made Created, err error) {
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return made, err
 	}
 
-	spec, err := spec(ctx, token, slot, n, d)
+	spec, err := spec(ctx, caller, token, slot, n, d)
 	if err != nil {
 		return made, err
 	}
 
 	d.NotExtractable = !spec.Extractable // a review can have confirmed that the device allows nothing else
 	if warning := i.warning(slot, spec.Kind()); warning != "" && spec.Extractable {
-		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "The new key", Text: warning})
+		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "The new key", Text: warning})
 	}
 
 	if spec.Secret() {
@@ -107,7 +107,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		names += ", not extractable"
 	}
 
-	act := acts.Act{Actor: actor, Name: "key.create", Kinds: []string{what}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), names, i.h.Name())}
+	act := acts.Act{Caller: caller, Name: "key.create", Kinds: []string{what}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), names, i.h.Name())}
 	if n.Escrow {
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return made, err
@@ -128,7 +128,7 @@ func (i *Issuing) CreateWith(ctx context.Context, actor fsm.Actor, slot string, 
 		made, err = i.Generate(ctx, slot, act, spec, then)
 	}
 	if err == nil && d.NotExtractable {
-		i.accept(context.WithoutCancel(ctx), actor, made)
+		i.accept(context.WithoutCancel(ctx), caller, made)
 	}
 	if err == nil && !d.NotExtractable {
 		made.Warning = i.warning(slot, spec.Kind())
@@ -164,10 +164,10 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 }
 
 // accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.
-func (i *Issuing) accept(ctx context.Context, actor fsm.Actor, made Created) {
+func (i *Issuing) accept(ctx context.Context, caller fsm.Caller, made Created) {
 	accept := &fsm.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
 		Reason: "It was created as not extractable.", NoBackup: true, Backup: fsm.BackupNone}
-	if _, err := i.h.Cluster.Apply(ctx, accept, actor); err != nil {
+	if _, err := i.h.Cluster.Apply(ctx, accept, caller); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)
 	}
 }
@@ -200,7 +200,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 			return fmt.Errorf("the HSM did not create the key: %w", err)
 		}
 		if err := then(ctx, token, key); err != nil {
-			return i.undo(ctx, act.Actor, slot, token, key, err)
+			return i.undo(ctx, act.Caller, slot, token, key, err)
 		}
 		return nil
 	})
@@ -372,7 +372,7 @@ func (i *Issuing) escrowImported(ctx context.Context, act acts.Act, slot string,
 			return fmt.Errorf("the key is imported, but not in escrow: %w. "+
 				"It stays, because the slot already had a copy or a part of it. Add it to escrow on its page", err)
 		} else if err != nil {
-			return i.undo(ctx, act.Actor, slot, token, k, err)
+			return i.undo(ctx, act.Caller, slot, token, k, err)
 		}
 		return nil
 	}
@@ -398,7 +398,7 @@ func (i *Issuing) knownBefore(ctx context.Context, slot string, token *hsm.Token
 }
 
 // undo destroys a key that was just created or imported, after the error why. Another node may already have a copy.
-func (i *Issuing) undo(ctx context.Context, actor fsm.Actor, slot string, token *hsm.Token, key hsm.Key, why error) error {
+func (i *Issuing) undo(ctx context.Context, caller fsm.Caller, slot string, token *hsm.Token, key hsm.Key, why error) error {
 	fp := keyforms.Fingerprint(key)
 	removed, err := token.DestroyKeys(ctx, []hsm.Key{key})
 	if err == nil && removed[0].Err != nil {
@@ -408,7 +408,7 @@ func (i *Issuing) undo(ctx context.Context, actor fsm.Actor, slot string, token 
 	for node, held := range i.h.State().Keys[slot] {
 		if held.List().Has(fp) && node != i.h.Name() {
 			_, ordered := i.h.Cluster.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fp, Label: held.List().Get(fp).Label,
-				Reason: "it could not be completed on the node that created it"}, actor)
+				Reason: "it could not be completed on the node that created it"}, caller)
 			err = errors.Join(err, ordered)
 			break
 		}

@@ -265,20 +265,20 @@ func (c CRLChange) applyTo(was fsm.CRLSettings) fsm.CRLSettings {
 }
 
 // Change switches the lists of a key on or off, or changes their settings.
-func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint string, change CRLChange) error {
+func (c CRLs) Change(ctx context.Context, caller fsm.Caller, slot, fingerprint string, change CRLChange) error {
 	l, err := c.h.State().CRLOf(slot, fingerprint)
 	if err != nil {
 		return err
 	}
 
 	was := l.Settings
-	if was.On && fsm.IsOnce(ctx) && change.applyTo(was).On { // otherwise Replaces lets the cluster refuse all but the first command
+	if was.On && caller.Once && change.applyTo(was).On { // otherwise Replaces lets the cluster refuse all but the first command
 		return &fsm.Error{Code: fsm.Conflict, Message: "CRLs are already switched on for this key"}
 	}
 
 	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: change.applyTo(was)}
 	if set.Settings.On && !was.On {
-		h, err := c.signingKey(ctx, actor, slot, fingerprint)
+		h, err := c.signingKey(ctx, caller.Actor, slot, fingerprint)
 		if err != nil {
 			return err
 		}
@@ -288,10 +288,10 @@ func (c CRLs) Change(ctx context.Context, actor fsm.Actor, slot, fingerprint str
 
 	l.Settings = set.Settings
 	if advice := crlAdvice(c.h.State(), l); advice != "" && change.Days == nil {
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "The validity", Text: advice})
+		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "The validity", Text: advice})
 	}
 
-	return c.h.Apply(ctx, set, actor)
+	return c.h.Apply(ctx, set, caller)
 }
 
 // signingKey finds a key whose certificate lets it sign lists.
@@ -315,9 +315,9 @@ func (c CRLs) signingKey(ctx context.Context, actor fsm.Actor, slot, fingerprint
 }
 
 // Confirm records that a key has signed no later list than the one that the cluster knows.
-func (c CRLs) Confirm(ctx context.Context, actor fsm.Actor, slot, fingerprint string) error {
+func (c CRLs) Confirm(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
 	confirm := &fsm.ConfirmCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
-	return c.h.Apply(ctx, confirm, actor)
+	return c.h.Apply(ctx, confirm, caller)
 }
 
 // Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.

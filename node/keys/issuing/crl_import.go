@@ -26,8 +26,8 @@ type Importing struct {
 }
 
 // Import is ImportAll for lists with the name of the CA.
-func (c CRLs) Import(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte) (Review, error) {
-	return c.ImportAll(ctx, actor, slot, fingerprint, Importing{File: file})
+func (c CRLs) Import(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte) (Review, error) {
+	return c.ImportAll(ctx, caller, slot, fingerprint, Importing{File: file})
 }
 
 // PreviewImport returns what ImportAll would do.
@@ -37,16 +37,16 @@ func (c CRLs) PreviewImport(slot, fingerprint string, in Importing) (Review, err
 }
 
 // ImportAll continues the lists in a file: later lists have their entries, and higher numbers.
-func (c CRLs) ImportAll(ctx context.Context, actor fsm.Actor, slot, fingerprint string, in Importing) (Review, error) {
+func (c CRLs) ImportAll(ctx context.Context, caller fsm.Caller, slot, fingerprint string, in Importing) (Review, error) {
 	s := c.h.State()
 	cmd, v, err := draftImport(s, fsm.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	if err != nil {
 		return Review{}, err
 	}
 	label, _ := KeyLabel(s, slot, fingerprint)
-	begin := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: fsm.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
+	begin := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: fsm.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
 		Key: fsm.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
-	return v, c.h.Acts.DoAs(ctx, actor, begin, func() error {
+	return v, c.h.Acts.DoAs(ctx, caller, begin, func() error {
 		cmd.Act = begin.ID
 		return c.report(ctx, cmd.InParts()...)
 	})

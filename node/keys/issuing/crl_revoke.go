@@ -74,20 +74,20 @@ func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error
 }
 
 // Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
-func (c CRLs) Revoke(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r Revoking) (Review, error) {
+func (c CRLs) Revoke(ctx context.Context, caller fsm.Caller, slot, fingerprint string, r Revoking) (Review, error) {
 	s := c.h.State()
 	cmd, review, err := c.draftRevocation(s, slot, fingerprint, r)
 	if err != nil {
 		return review, err
 	}
 
-	showWarnings(ctx, "The certificate", review.Warnings)
-	if l, err := s.SignableCRL(slot, fingerprint, c.h.Self()); err == nil {
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "A node signs a new CRL once the slot is active",
+	showWarnings(caller, "The certificate", review.Warnings)
+	if l, err := s.SignableCRL(slot, fingerprint, c.h.Self().Actor); err == nil {
+		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "A node signs a new CRL once the slot is active",
 			Text: describeValidity(l.Settings, c.h.Now().AddDate(0, 0, l.Settings.Days))})
 	}
 
-	_, err = c.h.Cluster.Apply(ctx, cmd, actor)
+	_, err = c.h.Cluster.Apply(ctx, cmd, caller)
 	return review, err
 }
 
@@ -113,30 +113,30 @@ func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor fsm.Actor, slot, f
 }
 
 // RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
-func (c CRLs) RevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
+func (c CRLs) RevokeAndSign(ctx context.Context, caller fsm.Caller, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return Review{}, "", err
 	}
-	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
+	d, review, err := c.draftSignedRevocation(ctx, caller.Actor, slot, fingerprint, r)
 	if err != nil {
 		return review, "", err
 	}
 
-	showWarnings(ctx, "The certificate", review.Warnings)
-	showWarnings(ctx, "The new CRL", d.plan(c.h.Now()).Warnings)
-	local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
+	showWarnings(caller, "The certificate", review.Warnings)
+	showWarnings(caller, "The new CRL", d.plan(c.h.Now()).Warnings)
+	local.Show(caller, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
 		Text: "It gives the reason " + fsm.RevocationReasons[d.revokes.Entry.Reason] + ". " + describeValidity(d.record.Settings, d.nextUpdate(c.h.Now()))})
 
-	p, err := c.signDraft(ctx, actor, d, "")
+	p, err := c.signDraft(ctx, caller, d, "")
 	review.Warnings = append(review.Warnings, p.Warnings...)
 	review.NextUpdate = p.NextUpdate
 	return review, p.Number, err
 }
 
 // showWarnings adds the warnings about a revocation to its review. Scripts get them with the result.
-func showWarnings(ctx context.Context, subject string, warnings []string) {
+func showWarnings(caller fsm.Caller, subject string, warnings []string) {
 	if len(warnings) > 0 {
-		local.Show(ctx, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
+		local.Show(caller, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
 	}
 }
 

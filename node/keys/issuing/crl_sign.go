@@ -216,15 +216,15 @@ func (c CRLs) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 }
 
 // Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
-func (c CRLs) Sign(ctx context.Context, actor fsm.Actor, slot, fingerprint, planned string) (CRLPlan, error) {
+func (c CRLs) Sign(ctx context.Context, caller fsm.Caller, slot, fingerprint, planned string) (CRLPlan, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return CRLPlan{}, err
 	}
-	d, err := c.draft(ctx, c.h.State(), actor, slot, fingerprint)
+	d, err := c.draft(ctx, c.h.State(), caller.Actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err
 	}
-	return c.signDraft(ctx, actor, d, planned)
+	return c.signDraft(ctx, caller, d, planned)
 }
 
 func (c CRLs) checkRollback(ctx context.Context) error {
@@ -238,7 +238,7 @@ func (c CRLs) checkRollback(ctx context.Context) error {
 }
 
 // signDraft runs the act that signs a draft.
-func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planned string) (CRLPlan, error) {
+func (c CRLs) signDraft(ctx context.Context, caller fsm.Caller, d crlDraft, planned string) (CRLPlan, error) {
 	p := d.plan(c.h.Now())
 	slot := d.record.Slot
 	fingerprint := d.record.Key
@@ -247,7 +247,7 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
 	}
 
-	begin := acts.Act{Permission: signPermission(actor), Name: fsm.ActSignCRL, Object: "slot/" + slot, Kinds: []string{fsm.UseCA},
+	begin := acts.Act{Permission: signPermission(caller.Actor), Name: fsm.ActSignCRL, Object: "slot/" + slot, Kinds: []string{fsm.UseCA},
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
 	begin.Revokes = d.revokes
@@ -257,9 +257,9 @@ func (c CRLs) signDraft(ctx context.Context, actor fsm.Actor, d crlDraft, planne
 			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
 	}
 
-	err := c.h.Acts.DoWithOutcome(ctx, actor, begin, outcome, func() (err error) {
+	err := c.h.Acts.DoWithOutcome(ctx, caller, begin, outcome, func() (err error) {
 		if d.revokes.Entry.Serial == "" {
-			signed, err = c.sign(ctx, d, begin.ID, actor.Kind != fsm.ByNode)
+			signed, err = c.sign(ctx, d, begin.ID, caller.Kind != fsm.ByNode)
 		} else if signed, err = c.signRevoked(ctx, d, begin.ID, p.Digest); err != nil {
 			err = fmt.Errorf("the certificate was revoked, but you have to sign the CRL again: %w", err)
 		}
@@ -361,7 +361,7 @@ func (c CRLs) Renew(ctx context.Context) {
 
 // placeToRenew reports whether this node should renew a list, and how many others may do it first.
 func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
-	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self()); err != nil {
+	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self().Actor); err != nil {
 		return 0, false
 	}
 	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)

@@ -25,21 +25,21 @@ const NoCertificate = "none"
 
 // Import puts the certificate that a CA has signed on the token, with those of its issuers. They may come in any order, and issuers also
 // later. Without a review, an import that needs confirmation is refused with an *Unconfirmed.
-func (i *Issuing) Import(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte) error {
-	return i.ImportWith(ctx, actor, slot, fingerprint, file, Consent{})
+func (i *Issuing) Import(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte) error {
+	return i.ImportWith(ctx, caller, slot, fingerprint, file, Consent{})
 }
 
 // ImportWith is Import with the user's consent.
-func (i *Issuing) ImportWith(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte, consent Consent) error {
+func (i *Issuing) ImportWith(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte, consent Consent) error {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
 		return invalid("%v", err)
 	}
-	return i.install(ctx, actor, slot, fingerprint, list, consent, false)
+	return i.install(ctx, caller, slot, fingerprint, list, consent, false)
 }
 
 // PutBack makes an earlier certificate of a key the current one. It is named by its SHA-256, or by the beginning of that.
-func (i *Issuing) PutBack(ctx context.Context, actor fsm.Actor, slot, fingerprint, sha256 string, consent Consent) error {
+func (i *Issuing) PutBack(ctx context.Context, caller fsm.Caller, slot, fingerprint, sha256 string, consent Consent) error {
 	s, err := i.Status(ctx, slot, fingerprint)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (i *Issuing) PutBack(ctx context.Context, actor fsm.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	return i.install(ctx, actor, slot, fingerprint, list, consent, true)
+	return i.install(ctx, caller, slot, fingerprint, list, consent, true)
 }
 
 // findEarlier is FindKept for the key's earlier certificates. It explains why the others in its history cannot be put back.
@@ -91,7 +91,7 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 }
 
 // install stores certificates from a file or, if earlier is set, from the key's records.
-func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
+func (i *Issuing) install(ctx context.Context, caller fsm.Caller, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
 	brought, err := parseBrought(list)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		return err
 	}
 
-	reviewed := local.Show(ctx, append(outlasting, h.review(chain, consequences, consent)...)...)
+	reviewed := local.Show(caller, append(outlasting, h.review(chain, consequences, consent)...)...)
 	if len(consequences) > 0 && !consent.Confirm && !reviewed {
 		return i.unconfirmed(h, chain, consequences)
 	}
@@ -144,13 +144,13 @@ func (i *Issuing) install(ctx context.Context, actor fsm.Actor, slot, fingerprin
 		impostors = h.falseIssuers(chain)
 	}
 
-	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, importParts(chain, impostors)), Unabridged: true,
+	act := acts.Act{Caller: caller, Name: "certificate.import", Detail: detail(about, importParts(chain, impostors)), Unabridged: true,
 		Kinds: []string{h.purposeOf(own)}, Key: h.actKey()}
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error {
-		if err := h.storeImported(ctx, actor, chain); err != nil {
+		if err := h.storeImported(ctx, caller.Actor, chain); err != nil {
 			return err
 		}
-		return h.removeFalseIssuers(ctx, actor, impostors)
+		return h.removeFalseIssuers(ctx, caller.Actor, impostors)
 	})
 }
 

@@ -139,7 +139,7 @@ func (i *Issuing) ImportKeys(ctx context.Context, slot string) ([]keywrap.Import
 
 // CreateImportKey creates an import key that is valid for a period, or for keywrap.DefaultPeriod if that is 0. If a hash is named, the HSM
 // must have it.
-func (i *Issuing) CreateImportKey(ctx context.Context, actor fsm.Actor, slot string, period time.Duration, hashName string) (keywrap.ImportKey, error) {
+func (i *Issuing) CreateImportKey(ctx context.Context, caller fsm.Caller, slot string, period time.Duration, hashName string) (keywrap.ImportKey, error) {
 	hash, err := keywrap.ParseHash(hashName)
 	if err != nil {
 		return keywrap.ImportKey{}, invalid("%v", err)
@@ -166,7 +166,7 @@ func (i *Issuing) CreateImportKey(ctx context.Context, actor fsm.Actor, slot str
 	}
 
 	var created keywrap.ImportKey
-	act := acts.Act{Actor: actor, Name: "key.prepare-import", Detail: fmt.Sprintf("valid for %s, on node/%s", period, i.h.Name())}
+	act := acts.Act{Caller: caller, Name: "key.prepare-import", Detail: fmt.Sprintf("valid for %s, on node/%s", period, i.h.Name())}
 	act.OutcomeOf = func() string { return "import key with the fingerprint " + created.Fingerprint }
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		key, hashes, err := generateImportKey(ctx, token, slot, i.h.Now().Add(period), hash)
@@ -204,13 +204,13 @@ func generateImportKey(ctx context.Context, token *hsm.Token, slot string, expir
 }
 
 // DestroyImportKeys destroys all import keys of this node's token, so that the files which were wrapped for them no longer open.
-func (i *Issuing) DestroyImportKeys(ctx context.Context, actor fsm.Actor, slot string) error {
+func (i *Issuing) DestroyImportKeys(ctx context.Context, caller fsm.Caller, slot string) error {
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return err
 	}
 
-	act := acts.Act{Actor: actor, Name: "key.end-import", Detail: "on node/" + i.h.Name()}
+	act := acts.Act{Caller: caller, Name: "key.end-import", Detail: "on node/" + i.h.Name()}
 	return i.do(ctx, slot, act, func(ctx context.Context) error {
 		return destroyImportKeys(ctx, token, func([]byte) bool { return true })
 	})

@@ -198,7 +198,7 @@ func TestSignAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	h, d, err := i.draftOrder(t.Context(), nodetest.Console, "CA", key.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	h, d, err := i.draftOrder(t.Context(), nodetest.Console.Actor, "CA", key.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,7 +119,7 @@ var kmsLabel = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 var netHSMLabel = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}$`)
 
 // spec validates a new key against the token's capabilities.
-func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
+func spec(ctx context.Context, caller fsm.Caller, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
 	t, err := typeNamed(ctx, token, slot, n.Type)
 	if err != nil {
 		return hsm.KeySpec{}, err
@@ -164,13 +164,13 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 
 	if !t.Stays {
 		if d.NotExtractable {
-			local.Show(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: true,
+			local.Show(caller, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: true,
 				Text: "It is non-extractable, so Keyferry can neither copy it nor back it up"})
 		}
 		return s, nil
 	}
 
-	err = local.Confirm(ctx, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: d.NotExtractable,
+	err = local.Confirm(caller, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: d.NotExtractable,
 		Text: fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
 			"so it may be lost with the device", slot, t.Words)})
 	if err != nil {

@@ -100,8 +100,8 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 }
 
 // emptying returns the act that destroys what is in a PIV slot.
-func (i *Issuing) emptying(actor fsm.Actor, slot string, place hsm.PIVSlot) acts.Act {
-	remove := acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+func (i *Issuing) emptying(caller fsm.Caller, slot string, place hsm.PIVSlot) acts.Act {
+	remove := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 	if place.Key != nil {
 		remove.Key = tokenKey{key: *place.Key}.actKey()
@@ -111,18 +111,19 @@ func (i *Issuing) emptying(actor fsm.Actor, slot string, place hsm.PIVSlot) acts
 }
 
 // confirmEmptying refuses to overwrite a PIV slot unless the request names its content, by OnDevice.Replaces or by the ID of the loss.
-func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (context.Context, error) {
+// It returns the caller for whom the acts must run.
+func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (fsm.Caller, error) {
 	s := i.h.State()
 	there := describePIVSlot(place)
 	switch {
 	case place.Free():
-		return ctx, nil
+		return remove.Caller, nil
 	case d.Replaces == there.Replaces: // the management key is tried first, and a review covers only the first act
-		return ctx, s.Review(ctx, remove.Begin(""), remove.Actor)
+		return remove.Caller, s.Review(ctx, remove.Begin(""), remove.Caller)
 	}
 
 	refusal := fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
-	return i.h.ConfirmLoss(ctx, s, remove.Begin(""), remove.Actor, refusal)
+	return i.h.ConfirmLoss(ctx, s, remove.Begin(""), remove.Caller, refusal)
 }
 
 // withManagementKey calls f with a pasted management key, without separators. A wrong key yields an error for its field.
@@ -152,11 +153,12 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 		return key, err
 	}
 
-	remove := i.emptying(act.Actor, slot, place)
-	if ctx, err = i.confirmEmptying(ctx, remove, place, d); err != nil {
+	remove := i.emptying(act.Caller, slot, place)
+	if remove.Caller, err = i.confirmEmptying(ctx, remove, place, d); err != nil {
 		return key, err
 	}
 
+	act.Caller = remove.Caller
 	act.Detail = fmt.Sprintf("%s key in PIV slot %s, not extractable, on node/%s", s.Kind(), place.Name, i.h.Name())
 	act.Creates = func() string { return keyforms.Fingerprint(key) }
 	err = withManagementKey(d.ManagementKey, func(managementKey []byte) error {
@@ -187,10 +189,10 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 func (i *Issuing) checkCreation(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
 	create.Permission = fsm.MayManageKeys
 	create.Object = "slot/" + slot
-	if err := i.h.State().CheckUses(create.Begin(""), create.Actor); err != nil {
+	if err := i.h.State().CheckUses(create.Begin(""), create.Caller.Actor); err != nil {
 		return err
 	}
-	try := acts.Act{Actor: create.Actor, Permission: create.Permission, Name: "key.try-management", Object: create.Object,
+	try := acts.Act{Caller: create.Caller, Permission: create.Permission, Name: "key.try-management", Object: create.Object,
 		Detail: fmt.Sprintf("for a new key in PIV slot %s on node/%s", place.Name, i.h.Name())}
 	return i.h.Acts.Do(ctx, try, func() error { return token.TryManagementKey(ctx, place, managementKey) })
 }
@@ -204,7 +206,7 @@ func (i *Issuing) explainInterruptedWrite(ctx context.Context, slot string, caus
 }
 
 // WriteCertificate writes the certificate that the cluster keeps for a key to its YubiKey, where applications find it.
-func (i *Issuing) WriteCertificate(ctx context.Context, actor fsm.Actor, slot, fingerprint, managementKey string) error {
+func (i *Issuing) WriteCertificate(ctx context.Context, caller fsm.Caller, slot, fingerprint, managementKey string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -240,7 +242,7 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor fsm.Actor, slot, f
 	}
 
 	own := h.stored()
-	act := acts.Act{Actor: actor, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.actKey(),
+	act := acts.Act{Caller: caller, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.actKey(),
 		Detail: fmt.Sprintf("the current certificate, SHA-256 %s, is written to PIV slot %s %s", own.SHA256(), slots[at].Name, h.auditDetail())}
 	return withManagementKey(managementKey, func(key []byte) error {
 		return i.change(ctx, slot, "a certificate was stored", act, func(ctx context.Context) error {

@@ -31,17 +31,17 @@ type placeholderDraft struct {
 	act  acts.Act
 }
 
-func (i *Issuing) previewPlaceholder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
-	d, err := i.draftPlaceholder(ctx, actor, slot, fingerprint, o)
+func (i *Issuing) previewPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
-	return d.plan, i.h.State().CheckUses(d.act.Begin(""), actor)
+	return d.plan, i.h.State().CheckUses(d.act.Begin(""), caller.Actor)
 }
 
 // createPlaceholder is Certify for a placeholder. The caller holds i.mu.
-func (i *Issuing) createPlaceholder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (Plan, error) {
-	d, err := i.draftPlaceholder(ctx, actor, slot, fingerprint, o)
+func (i *Issuing) createPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -51,7 +51,7 @@ func (i *Issuing) createPlaceholder(ctx context.Context, actor fsm.Actor, slot, 
 	}
 
 	for _, warning := range d.plan.Warnings {
-		local.Show(ctx, local.Consequence{Kind: local.Programs, Subject: "Programs that use the key " + d.key.key.Name(), Text: warning})
+		local.Show(caller, local.Consequence{Kind: local.Programs, Subject: "Programs that use the key " + d.key.key.Name(), Text: warning})
 	}
 
 	return d.plan, i.change(ctx, slot, "a certificate was created", d.act, func(ctx context.Context) error {
@@ -62,7 +62,7 @@ func (i *Issuing) createPlaceholder(ctx context.Context, actor fsm.Actor, slot, 
 	})
 }
 
-func (i *Issuing) draftPlaceholder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (d placeholderDraft, err error) {
+func (i *Issuing) draftPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (d placeholderDraft, err error) {
 	if d.key, err = i.find(ctx, slot, fingerprint); err != nil {
 		return d, err
 	}
@@ -84,7 +84,7 @@ func (i *Issuing) draftPlaceholder(ctx context.Context, actor fsm.Actor, slot, f
 	}
 
 	d.plan = planPlaceholder(h, d.cert)
-	d.act = acts.Act{Actor: actor, Permission: fsm.MayManageKeys, Name: "certificate.issue", Object: "slot/" + slot, Unabridged: true,
+	d.act = acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "certificate.issue", Object: "slot/" + slot, Unabridged: true,
 		Detail: detail(h.auditDetail(), d.plan.Parts), Kinds: []string{h.purpose()}, Key: h.actKey(),
 		Reserves: []string{keyforms.Claim(fingerprint)}, Outcome: fmt.Sprintf("placeholder with the serial number %x", d.cert.Serial)}
 	return d, nil

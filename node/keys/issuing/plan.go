@@ -140,7 +140,7 @@ func (d *draft) plan() Plan {
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
-func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
+func (d *draft) act(caller fsm.Caller, planned string) (acts.Act, error) {
 	p := d.plan()
 	if planned != "" && planned != p.Digest {
 		return acts.Act{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
@@ -154,7 +154,7 @@ func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
 	}
 
 	act := d.record
-	act.Actor = actor
+	act.Caller = caller
 	act.Unabridged = true
 	if !d.self {
 		act.Scope = fsm.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
@@ -167,13 +167,13 @@ func (d *draft) act(actor fsm.Actor, planned string) (acts.Act, error) {
 }
 
 // preview returns the plan of a draft, unless the slots would refuse to sign it.
-func (i *Issuing) preview(actor fsm.Actor, slot string, d *draft) (Plan, error) {
-	act, err := d.act(actor, "")
+func (i *Issuing) preview(caller fsm.Caller, slot string, d *draft) (Plan, error) {
+	act, err := d.act(caller, "")
 	if err != nil {
 		return Plan{}, err
 	}
 	act.Object = "slot/" + slot
-	if err := i.h.State().CheckUses(act.Begin(""), actor); err != nil {
+	if err := i.h.State().CheckUses(act.Begin(""), caller.Actor); err != nil {
 		return Plan{}, err
 	}
 	return d.plan(), nil

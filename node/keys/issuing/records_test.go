@@ -14,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -177,11 +176,11 @@ func TestIssuerAlone(t *testing.T) {
 // A recordless cluster has no leader when a certificate is to be recorded.
 type recordless struct{ acts.Replica }
 
-func (a recordless) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+func (a recordless) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
 	if _, keeps := cmd.(*fsm.KeepCertificate); keeps {
 		return 0, fsm.NoLeader
 	}
-	return a.Replica.Apply(ctx, cmd, actor)
+	return a.Replica.Apply(ctx, cmd, caller)
 }
 
 // Earlier versions kept records on the node. They are shown, and move to the cluster with the next one.
@@ -285,8 +284,8 @@ func TestPutBackAndIssuedCertificates(t *testing.T) {
 		t.Errorf("putting back an issued certificate: %v", err)
 	}
 
-	ctx, review := local.Collect(t.Context())
-	err = i.PutBack(ctx, nodetest.Console, "CA", root, s.Earlier[0].SHA256, Consent{})
+	caller, review := nodetest.Consenting(nodetest.Console)
+	err = i.PutBack(t.Context(), caller, "CA", root, s.Earlier[0].SHA256, Consent{})
 	shown := fmt.Sprint(review.Take())
 	if err != nil || !strings.Contains(shown, "but that of CN=Sub") {
 		t.Errorf("%v; the review has %s", err, shown)

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -21,8 +20,8 @@ func TestRequestForACAIsPointedOut(t *testing.T) {
 	}
 
 	for use, warns := range map[string]bool{"": true, ForCA: false} {
-		ctx, review := local.Collect(t.Context())
-		signed, err := i.SignRequest(ctx, nodetest.Console, "CA", root, Signing{Request: request, Use: use})
+		caller, review := nodetest.Consenting(nodetest.Console)
+		signed, err := i.SignRequest(t.Context(), caller, "CA", root, Signing{Request: request, Use: use})
 		shown, _ := review.Take()
 		if err != nil || (len(shown) > 0) != warns || strings.Contains(fmt.Sprint(signed.Plan.Warnings), "no purpose was given") != warns {
 			t.Errorf("purpose %q: %v, %+v, %q", use, err, shown, signed.Plan.Warnings)
@@ -79,8 +78,8 @@ func TestConfirmedImportRemovesAFalseIssuer(t *testing.T) {
 		t.Errorf("a script that has not confirmed: %v, %q", err, s.Problem)
 	}
 
-	ctx, review := local.Collect(t.Context())
-	err = m.Import(ctx, nodetest.Console, "CA", m.key, renewed)
+	caller, review := nodetest.Consenting(nodetest.Console)
+	err = m.Import(t.Context(), caller, "CA", m.key, renewed)
 	s := m.status(t, m.key)
 	if shown := fmt.Sprint(review.Take()); err != nil || !strings.Contains(shown, says) || s.Problem != "" || len(s.Chain) != 2 {
 		t.Errorf("%v, %q; the review has %s", err, s.Problem, shown)

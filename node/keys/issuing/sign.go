@@ -75,36 +75,36 @@ const becomesCA = "The request asks for a CA certificate, and gets one because n
 	"name of this CA. If that is not meant, give the purpose, and revoke a certificate that was already signed."
 
 // PreviewSigning returns what SignRequest would sign.
-func (i *Issuing) PreviewSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (Plan, error) {
-	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
+func (i *Issuing) PreviewSigning(ctx context.Context, caller fsm.Caller, slot, fingerprint string, s Signing) (Plan, error) {
+	d, err := i.draftSigning(ctx, caller.Actor, slot, fingerprint, s)
 	if err != nil {
 		return Plan{}, err
 	}
-	return i.preview(actor, slot, d)
+	return i.preview(caller, slot, d)
 }
 
 // Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
-func (i *Issuing) Sign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, file []byte, days int) (string, error) {
-	signed, err := i.SignRequest(ctx, actor, slot, fingerprint, Signing{Request: file, Days: days})
+func (i *Issuing) Sign(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte, days int) (string, error) {
+	signed, err := i.SignRequest(ctx, caller, slot, fingerprint, Signing{Request: file, Days: days})
 	return signed.Chain, err
 }
 
 // SignRequest certifies the key in a request with a CA key on this node.
-func (i *Issuing) SignRequest(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (Signed, error) {
+func (i *Issuing) SignRequest(ctx context.Context, caller fsm.Caller, slot, fingerprint string, s Signing) (Signed, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
+	d, err := i.draftSigning(ctx, caller.Actor, slot, fingerprint, s)
 	if err != nil {
 		return Signed{}, err
 	}
 
-	act, err := d.act(actor, s.Planned)
+	act, err := d.act(caller, s.Planned)
 	if err != nil {
 		return Signed{}, err
 	}
 
 	if s.Use == "" && s.Link == "" && d.cert.IsCA() {
-		local.Show(ctx, local.Consequence{Kind: local.Access, Subject: d.cert.Subject.String(), Text: becomesCA})
+		local.Show(caller, local.Consequence{Kind: local.Access, Subject: d.cert.Subject.String(), Text: becomesCA})
 	}
 
 	var chain []*certs.Certificate

@@ -31,8 +31,8 @@ type wrappedImport struct {
 // BringWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
 //
 // The key first proves itself as a session object. So nobody approves a file that does not open, and the act can name an AES key.
-func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
-	if err := fsm.Authorize(i.h.State(), actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
+func (i *Issuing) BringWrapped(ctx context.Context, caller fsm.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
+	if err := fsm.Authorize(i.h.State(), caller.Actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
 		return Created{}, err
 	}
 
@@ -68,7 +68,7 @@ func (i *Issuing) BringWrapped(ctx context.Context, actor fsm.Actor, slot string
 		return w.store(ctx, token)
 	}
 
-	made, err := i.bring(ctx, actor, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
+	made, err := i.bring(ctx, caller, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
 	made.Warning = warning
 	return made, err
 }

@@ -69,7 +69,7 @@ func TestBringWrapped(t *testing.T) {
 		t.Fatalf("refused files have left %d keys, %d parts or an act", len(o.Keys), o.Loose)
 	}
 
-	stranger := fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}
+	stranger := fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed()
 	mismatch := keywrap.WrappedKey{Wrapped: ec, Public: otherPublic}
 	if _, err := i.BringWrapped(t.Context(), stranger, "CA", NewKey{Label: "x"}, mismatch); err == nil || Field(err) != "" {
 		t.Errorf("a file is opened for somebody without the role: %v", err)

@@ -52,7 +52,7 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 }
 
 // BringReceipt verifies an uploaded receipt like CheckReceipt and records it in the cluster. A known receipt changes nothing.
-func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reader) (syncpkg.Receipt, error) {
+func (y *Receipts) BringReceipt(ctx context.Context, caller fsm.Caller, r io.Reader) (syncpkg.Receipt, error) {
 	receipt, jws, err := y.checkReceipt(r)
 	if err != nil {
 		return receipt, err
@@ -71,7 +71,7 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor fsm.Actor, r io.Reade
 		return receipt, err
 	}
 
-	return receipt, y.h.Apply(ctx, c, actor)
+	return receipt, y.h.Apply(ctx, c, caller)
 }
 
 // uploadedReceiptKey returns the store key for another node's receipt that is too long to replicate.

@@ -165,16 +165,16 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 }
 
 // Keep cancels the deletion of keys that a program deleted on one node, and restores them there if that needs no approval.
-func (y *Decisions) Keep(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
-	return y.decide(ctx, actor, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
+func (y *Decisions) Keep(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
 		return []fsm.Command{&fsm.KeepKeys{Slot: c.Slot, Keys: b.keys}}
 	})
 }
 
 // FollowNow makes the other nodes delete the keys immediately, even if a token has lost most of its keys.
-func (y *Decisions) FollowNow(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
+func (y *Decisions) FollowNow(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
 	before := deletions(y.h.State(), c.Slot)
-	d, err := y.decide(ctx, actor, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
+	d, err := y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
 		return []fsm.Command{&fsm.ConfirmDeletions{Slot: c.Slot, Keys: b.keys}}
 	})
 	for _, k := range before {

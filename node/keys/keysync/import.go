@@ -56,7 +56,7 @@ func (i *importLocks) Acquire(slot string) (release func(), ok bool) {
 }
 
 // Import puts the keys of a stored package on this node's token. It skips existing keys, so it can be repeated.
-func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (*acts.Job, error) {
+func (y *Importer) Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 
 	pkg, err := y.open(s)
 	if err != nil {
-		y.files.auditRefusedStored(ctx, actor, "to be imported", s, err)
+		y.files.auditRefusedStored(ctx, caller.Actor, "to be imported", s, err)
 		return nil, err
 	}
 
@@ -74,17 +74,17 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 	}
 
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
-	begin := importAct(y.h.State(), actor, slot, s.Header.ID, detail)
-	if actor.Kind != fsm.ByNode {
+	begin := importAct(y.h.State(), caller, slot, s.Header.ID, detail)
+	if caller.Kind != fsm.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
 		if state.Packages[s.Header.ID].Backup != nil {
 			begin.Package = s.Header.ID
 		}
-		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
+		if err := y.h.State().CheckUses(begin.Begin(""), caller.Actor); err != nil { // fail before the job starts
 			return nil, err
 		}
-		if err := state.Review(ctx, begin.Begin(fsm.NewID()), actor); err != nil { // the job runs outside the request
+		if err := state.Review(ctx, begin.Begin(fsm.NewID()), caller); err != nil { // the job runs outside the request
 			return nil, err
 		}
 	}
@@ -94,14 +94,15 @@ func (y *Importer) Import(ctx context.Context, actor fsm.Actor, digest string) (
 		return nil, acts.Refusing(fmt.Errorf("slot %q: %w; wait until it has finished", slot, errBusy))
 	}
 
-	return y.h.Jobs.StartImport(slot, s.Header.ID, actor, func(ctx context.Context, pr *acts.Progress) error {
+	begin.Caller = caller.Unreviewed() // the job outlives the request
+	return y.h.Jobs.StartImport(slot, s.Header.ID, caller.Actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
-		if actor.Kind != fsm.ByNode { // a user can import on a node that is cut off
+		if caller.Kind != fsm.ByNode { // a user can import on a node that is cut off
 			do = y.h.Acts.DoLocally
 		}
 		return do(ctx, begin, func() error {
-			return y.run(ctx, s, actor, pr)
+			return y.run(ctx, s, caller.Actor, pr)
 		})
 	}), nil
 }
@@ -445,8 +446,8 @@ func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 	return refs, len(found) == len(named)
 }
 
-func importAct(s *fsm.State, actor fsm.Actor, slot, id, detail string) acts.Act {
+func importAct(s *fsm.State, caller fsm.Caller, slot, id, detail string) acts.Act {
 	scope := fsm.NewScope(nil, s.Packages[id].Keys...)
 	scope.Related = fsm.RelatedPackage + id
-	return acts.Act{Actor: actor, Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
+	return acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
 }

@@ -62,7 +62,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		return err
 	}
 
-	destroy := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
+	destroy := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		for _, fp := range prints { // the act has begun, so an order that still stands can no longer be withdrawn
@@ -115,7 +115,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
-	seal := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
+	seal := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		due := sealing.Due(y.h.State(), label, y.h.Name()) // the state now has all that came before the act

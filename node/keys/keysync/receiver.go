@@ -310,7 +310,7 @@ func (y *engine) fetch(ctx context.Context, p fsm.Package) (coverage.Staged, err
 			return coverage.Staged{}, err
 		}
 
-		s, err := y.files.stage(ctx, y.h.Self(), f, p.SHA256)
+		s, err := y.files.stage(ctx, y.h.Self().Actor, f, p.SHA256)
 		f.Close()
 		os.Remove(part)
 		return s, err

@@ -140,15 +140,15 @@ type Decided struct {
 }
 
 // Release allows waiting keys to be copied, as soon as a node that holds them can send them.
-func (y *Decisions) Release(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
-	return y.decide(ctx, actor, c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(b batch) []fsm.Command {
+func (y *Decisions) Release(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(b batch) []fsm.Command {
 		return []fsm.Command{&fsm.ReleaseKeys{Slot: c.Slot, Keys: b.keys, Nodes: b.nodes}}
 	})
 }
 
 // Restore allows keys back on nodes where they were removed. In manual mode, it allows packages to contain them.
-func (y *Decisions) Restore(ctx context.Context, actor fsm.Actor, c Choice) (Decided, error) {
-	return y.decide(ctx, actor, c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(b batch) (list []fsm.Command) {
+func (y *Decisions) Restore(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(b batch) (list []fsm.Command) {
 		for _, node := range b.nodes {
 			list = append(list, &fsm.RestoreKeys{Slot: c.Slot, Node: node, Keys: b.keys})
 		}
@@ -157,9 +157,9 @@ func (y *Decisions) Restore(ctx context.Context, actor fsm.Actor, c Choice) (Dec
 }
 
 // applyAll applies commands until one fails.
-func (y *Decisions) applyAll(ctx context.Context, actor fsm.Actor, commands []fsm.Command) error {
+func (y *Decisions) applyAll(ctx context.Context, caller fsm.Caller, commands []fsm.Command) error {
 	for _, cmd := range commands {
-		if err := y.h.Apply(ctx, cmd, actor); err != nil {
+		if err := y.h.Apply(ctx, cmd, caller); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (y *Decisions) applyAll(ctx context.Context, actor fsm.Actor, commands []fs
 
 // decide applies the commands for each batch of chosen keys with the same nodes. If approval is needed, it requests it for every batch and
 // returns the first request as the error.
-func (y *Decisions) decide(ctx context.Context, actor fsm.Actor, c Choice, what string, of func(Waiting) []WaitingKey,
+func (y *Decisions) decide(ctx context.Context, caller fsm.Caller, c Choice, what string, of func(Waiting) []WaitingKey,
 	commands func(batch) []fsm.Command) (Decided, error) {
 	s := y.h.State()
 	if _, ok := s.Slots[c.Slot]; !ok {
@@ -181,12 +181,12 @@ func (y *Decisions) decide(ctx context.Context, actor fsm.Actor, c Choice, what 
 
 	all := batches(chosen)
 	for _, b := range all {
-		local.Announce(ctx, commands(b)...)
+		local.Announce(caller, commands(b)...)
 	}
 
 	d, nodes, waits := Decided{Slot: c.Slot}, map[string]bool{}, error(nil)
 	for _, g := range all {
-		err := y.applyAll(ctx, actor, commands(g))
+		err := y.applyAll(ctx, caller, commands(g))
 		switch {
 		case errors.Is(err, fsm.NeedsApproval):
 			if waits == nil {

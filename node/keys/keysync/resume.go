@@ -87,7 +87,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 		return
 	}
 
-	job := y.h.Jobs.StartImport(h.Slot, id, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
+	job := y.h.Jobs.StartImport(h.Slot, id, y.h.Self().Actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		pr.Say("continuing the import of package %s, which %s started at %s and which was interrupted", id, h.Actor, h.Began.Format(time.RFC3339))
 		detail := fmt.Sprintf("package %s, interrupted; started by %s", id, h.Actor)

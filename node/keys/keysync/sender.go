@@ -38,12 +38,12 @@ type engine struct {
 
 // A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
 type transferer interface {
-	build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error
+	build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error
 	bring(ctx context.Context, p fsm.Package) error
 }
 
-func (y *engine) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
-	return y.builder.build(ctx, actor, o, pr)
+func (y *engine) build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error {
+	return y.builder.build(ctx, caller, o, pr)
 }
 
 // Idle reports whether nothing is being sent and no nudge is pending.
@@ -408,8 +408,8 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 		what = "certificates of " + what
 	}
 
-	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
-		build := acts.Act{Actor: y.h.Self(), Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
+	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self().Actor, func(ctx context.Context, pr *acts.Progress) error {
+		build := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
 			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: fsm.NewScope(nil, o.keys...)}
 		return y.h.Acts.Do(ctx, build, func() error {
 			err := y.transferer.build(ctx, y.h.Self(), o, pr)

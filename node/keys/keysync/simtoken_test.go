@@ -111,7 +111,7 @@ type simPorter struct {
 }
 
 // build keeps a package of what the token holds, and records it.
-func (p *simPorter) build(ctx context.Context, actor fsm.Actor, o buildRequest, pr *acts.Progress) error {
+func (p *simPorter) build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error {
 	t := p.n.token
 	time.Sleep(time.Duration(len(o.keys)) * simWrap)
 	if t.ends("build: exported") {
@@ -134,7 +134,7 @@ func (p *simPorter) build(ctx context.Context, actor fsm.Actor, o buildRequest, 
 	for _, r := range o.receivers {
 		record.Receivers = append(record.Receivers, r.Node)
 	}
-	_, err := p.run.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: record}, actor)
+	_, err := p.run.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: record}, caller)
 	if t.ends("build: recorded") {
 		return context.Canceled
 	}
@@ -148,7 +148,7 @@ func (p *simPorter) bring(ctx context.Context, record fsm.Package) error {
 	if file == nil {
 		return errUnreachable
 	}
-	imports := acts.Act{Actor: m.h.Self(), Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
+	imports := acts.Act{Caller: m.h.Self(), Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
 	return m.h.Acts.Do(ctx, imports, func() error { return p.unpack(ctx, record, file) })
 }
 

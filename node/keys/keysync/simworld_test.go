@@ -397,11 +397,11 @@ func (r *simReplica) Status() cluster.Status {
 
 var errSimCut = &fsm.Error{Code: fsm.NoLeader, Message: "the node is cut off"}
 
-func (r *simReplica) Apply(ctx context.Context, cmd fsm.Command, actor fsm.Actor) (uint64, error) {
+func (r *simReplica) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
 	if r.run.ended.Load() || r.n.cut.Load() != nil {
 		return 0, errSimCut
 	}
-	index, err := r.n.w.propose(ctx, r.n.name, actor, cmd)
+	index, err := r.n.w.propose(ctx, r.n.name, caller.Actor, cmd)
 	for r.Cluster.State().Index < index { // Apply returns once this node sees what it did
 		_, changed := r.Cluster.Watch()
 		if r.Cluster.State().Index < index {

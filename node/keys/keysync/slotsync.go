@@ -70,19 +70,19 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 }
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
-func (y *Decisions) SetPolicy(ctx context.Context, actor fsm.Actor, label string, p fsm.SyncPolicy, replaces *uint64) error {
-	return y.SetPolicyKeeping(ctx, actor, label, p, replaces, nil)
+func (y *Decisions) SetPolicy(ctx context.Context, caller fsm.Caller, label string, p fsm.SyncPolicy, replaces *uint64) error {
+	return y.SetPolicyKeeping(ctx, caller, label, p, replaces, nil)
 }
 
 // SetPolicyKeeping is SetPolicy, and also withdraws the orders to make some keys non-extractable. They are named by label, ID or fingerprint.
-func (y *Decisions) SetPolicyKeeping(ctx context.Context, actor fsm.Actor, label string, p fsm.SyncPolicy, replaces *uint64, keys []string) error {
+func (y *Decisions) SetPolicyKeeping(ctx context.Context, caller fsm.Caller, label string, p fsm.SyncPolicy, replaces *uint64, keys []string) error {
 	change, err := y.PolicyChange(label, p, keys)
 	if err != nil {
 		return err
 	}
 
 	change.Replaces = replaces
-	return y.h.Apply(ctx, change, actor)
+	return y.h.Apply(ctx, change, caller)
 }
 
 // PolicyChange validates the arguments of SetPolicyKeeping, and returns its command.

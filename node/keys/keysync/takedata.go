@@ -141,7 +141,7 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 	for len(taken) > 0 {
 		n := min(len(taken), kind.batchSize)
 		take := kind.act
-		take.Actor = y.h.Self()
+		take.Caller = y.h.Self()
 		take.Object = "slot/" + label
 		take.Detail = fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
 		if err := y.h.Acts.Do(ctx, take, func() error { return kind.store(token, ctx, taken[:n]) }); err != nil {

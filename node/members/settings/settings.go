@@ -211,43 +211,43 @@ func (s *Settings) View(actor fsm.Actor) View {
 }
 
 // Take acquires the lease. It fails while another user holds it.
-func (s *Settings) Take(ctx context.Context, actor fsm.Actor) error {
-	return s.h.Apply(ctx, &fsm.TakeLease{ID: fsm.NewID()}, actor)
+func (s *Settings) Take(ctx context.Context, caller fsm.Caller) error {
+	return s.h.Apply(ctx, &fsm.TakeLease{ID: fsm.NewID()}, caller)
 }
 
 // TakeOver ends the lease from, which the actor has seen, and begins the actor's own.
-func (s *Settings) TakeOver(ctx context.Context, actor fsm.Actor, from string) error {
+func (s *Settings) TakeOver(ctx context.Context, caller fsm.Caller, from string) error {
 	l := s.h.State().Lease
 	if l.ID == "" || l.ID != from {
 		return acts.Refuse("the person from whom you wanted to take over is no longer changing settings: reload the page")
 	}
-	return s.h.Apply(ctx, &fsm.TakeOverLease{ID: fsm.NewID(), From: l.ID, Holder: l.Holder}, actor)
+	return s.h.Apply(ctx, &fsm.TakeOverLease{ID: fsm.NewID(), From: l.ID, Holder: l.Holder}, caller)
 }
 
 // Extend renews the lease for its full duration.
-func (s *Settings) Extend(ctx context.Context, actor fsm.Actor, lease string) error {
+func (s *Settings) Extend(ctx context.Context, caller fsm.Caller, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &fsm.ExtendLease{ID: lease}, actor)
+	return s.h.Apply(ctx, &fsm.ExtendLease{ID: lease}, caller)
 }
 
 // Release ends the lease without a change.
-func (s *Settings) Release(ctx context.Context, actor fsm.Actor, lease string) error {
+func (s *Settings) Release(ctx context.Context, caller fsm.Caller, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &fsm.ReleaseLease{ID: lease}, actor)
+	return s.h.Apply(ctx, &fsm.ReleaseLease{ID: lease}, caller)
 }
 
 var errNoLease = acts.Refuse("the lease is missing: create one first, and send its id")
 
 // Save sets all settings, under a lease, in place of the version that the actor saw, and ends the lease.
-func (s *Settings) Save(ctx context.Context, actor fsm.Actor, lease string, version uint64, to fsm.Settings) error {
+func (s *Settings) Save(ctx context.Context, caller fsm.Caller, lease string, version uint64, to fsm.Settings) error {
 	if lease == "" {
 		return errNoLease
 	}
-	_, err := s.h.Cluster.Apply(ctx, setCommand(lease, version, to), actor)
+	_, err := s.h.Cluster.Apply(ctx, setCommand(lease, version, to), caller)
 	return err
 }
 
@@ -257,19 +257,19 @@ func setCommand(lease string, version uint64, to fsm.Settings) *fsm.SetSettings 
 }
 
 // review shows a change to the reviewer of ctx before the lease is taken, on a state in which the actor has it.
-func (s *Settings) review(ctx context.Context, actor fsm.Actor, to fsm.Settings) error {
+func (s *Settings) review(ctx context.Context, caller fsm.Caller, to fsm.Settings) error {
 	leased := *s.h.State().Whole()
 	if err := fsm.CheckOffline(&leased); to.Offline && err != nil {
 		return fsm.AsError(err)
 	}
 
-	leased.Lease = fsm.Lease{ID: fsm.NewID(), Holder: actor, Node: s.h.Name(), Until: time.Now().Add(fsm.LeaseTime)}
-	return leased.Review(ctx, setCommand(leased.Lease.ID, leased.Settings.Version, to), actor)
+	leased.Lease = fsm.Lease{ID: fsm.NewID(), Holder: caller.Actor, Node: s.h.Name(), Until: time.Now().Add(fsm.LeaseTime)}
+	return leased.Review(ctx, setCommand(leased.Lease.ID, leased.Settings.Version, to), caller)
 }
 
 // DeclareOffline declares a cluster that was just created an offline machine.
-func (s *Settings) DeclareOffline(ctx context.Context, actor fsm.Actor) error {
-	if err := s.Change(ctx, actor, map[string]string{keyOffline: "yes"}, false); err != nil {
+func (s *Settings) DeclareOffline(ctx context.Context, caller fsm.Caller) error {
+	if err := s.Change(ctx, caller, map[string]string{keyOffline: "yes"}, false); err != nil {
 		return fmt.Errorf(`the cluster was created, but not declared an offline machine (%w): run "keyferry cluster settings --offline"`, err)
 	}
 	return nil
@@ -287,7 +287,7 @@ func (s *Settings) With(values map[string]string) (fsm.Settings, error) {
 }
 
 // Change acquires the lease, changes the named settings, and releases it. With takeOver, it takes the lease from its holder.
-func (s *Settings) Change(ctx context.Context, actor fsm.Actor, values map[string]string, takeOver bool) error {
+func (s *Settings) Change(ctx context.Context, caller fsm.Caller, values map[string]string, takeOver bool) error {
 	if len(values) == 0 {
 		return acts.Refuse("name a setting to change: %s", strings.Join(Keys(), ", "))
 	}
@@ -295,12 +295,12 @@ func (s *Settings) Change(ctx context.Context, actor fsm.Actor, values map[strin
 	if err != nil {
 		return err
 	}
-	if err := s.review(ctx, actor, to); err != nil {
+	if err := s.review(ctx, caller, to); err != nil {
 		return err
 	}
-	err = s.Take(ctx, actor)
+	err = s.Take(ctx, caller)
 	if l := s.h.State().Lease; takeOver && errors.Is(err, fsm.Conflict) {
-		err = s.TakeOver(ctx, actor, l.ID)
+		err = s.TakeOver(ctx, caller, l.ID)
 	}
 	if err != nil {
 		return err
@@ -308,12 +308,12 @@ func (s *Settings) Change(ctx context.Context, actor fsm.Actor, values map[strin
 	st := s.h.State() // which Apply has brought up to the lease
 	to, err = s.With(values)
 	if err == nil {
-		err = s.Save(ctx, actor, st.Lease.ID, st.Settings.Version, to)
+		err = s.Save(ctx, caller, st.Lease.ID, st.Settings.Version, to)
 	}
 	if err != nil {
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		if problem := s.Release(release, actor, st.Lease.ID); problem != nil {
+		if problem := s.Release(release, caller, st.Lease.ID); problem != nil {
 			s.h.Log.Debug("the lease on the settings was not released, and ends automatically", "error", problem)
 		}
 		return fmt.Errorf("the settings were not changed: %w", err)

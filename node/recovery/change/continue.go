@@ -35,7 +35,7 @@ func (c Codes) Clear() {
 
 // Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
 // approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
-func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.Backups, actor fsm.Actor, codes Codes) (*restore.Opened, error) {
+func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.Backups, caller fsm.Caller, codes Codes) (*restore.Opened, error) {
 	var first error
 	labels := locked(s)
 
@@ -47,7 +47,7 @@ func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.
 			q.Previous = bytes.Clone(codes.Previous)
 		}
 
-		v, err := d.Run(ctx, actor, label, q)
+		v, err := d.Run(ctx, caller, label, q)
 		_, wrong := errors.AsType[restore.WrongCode](err)
 		_, previous := errors.AsType[domains.WrongPrevious](err) // it may be right for another domain
 		_, spare := errors.AsType[domains.WrongSpare](err)
@@ -64,7 +64,7 @@ func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.
 	if first != nil {
 		return nil, first
 	}
-	_, err := b.Run(ctx, actor)
+	_, err := b.Run(ctx, caller)
 	return nil, err
 }
 

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"context"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
@@ -10,14 +9,14 @@ import (
 )
 
 // ShowSteps adds to the review of a new recovery code or of other cards the steps that will finish that change.
-func ShowSteps(ctx context.Context, p Plan) {
+func ShowSteps(caller fsm.Caller, p Plan) {
 	for _, t := range p.Another {
-		local.Show(ctx, local.Consequence{Kind: local.Next, Subject: "After this change", Text: t.Text})
+		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "After this change", Text: t.Text})
 	}
 }
 
 // ShowChoice adds to the review of a choice of cards what the loss of one would cost. v has the registered cards, and names the chosen ones.
-func ShowChoice(ctx context.Context, s *fsm.State, v backups.CardsView, need int, names []string) {
+func ShowChoice(caller fsm.Caller, s *fsm.State, v backups.CardsView, need int, names []string) {
 	v.Need = need
 	v.Cards = slices.Clone(v.Cards)
 	for i, k := range v.Cards {
@@ -28,6 +27,6 @@ func ShowChoice(ctx context.Context, s *fsm.State, v backups.CardsView, need int
 	}
 
 	if risk := OneLoss(v); risk != "" {
-		local.Show(ctx, local.Consequence{Kind: local.Keys, Subject: "One lost card", Text: risk})
+		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "One lost card", Text: risk})
 	}
 }

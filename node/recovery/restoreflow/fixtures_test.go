@@ -208,7 +208,7 @@ type replica struct {
 func (r *replica) State() *fsm.State      { return r.state }
 func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Actor) (uint64, error) {
+func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Caller) (uint64, error) {
 	if note, is := cmd.(*fsm.RecordNote); is && strings.HasPrefix(note.Act, "restore.") {
 		r.notes = append(r.notes, note.Actor.Name+" "+note.Act)
 	} else {

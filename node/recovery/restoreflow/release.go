@@ -35,7 +35,7 @@ func (r *round) releaseStep(slot fsm.Slot, lacks string) Step {
 	case len(due) > 0:
 		return pending(Release, "The node releases "+text.Plural(len(due), "key")+" that all tokens of the slot had.", func(ctx context.Context) error {
 			for keys := range slices.Chunk(due, maxReleased) {
-				if err := r.m.Apply(ctx, &fsm.ReleaseKeys{Slot: slot.Label, Keys: keys, Nodes: []string{me}}, r.actor); err != nil {
+				if err := r.m.Apply(ctx, &fsm.ReleaseKeys{Slot: slot.Label, Keys: keys, Nodes: []string{me}}, r.actor.Unreviewed()); err != nil {
 					return err
 				}
 			}

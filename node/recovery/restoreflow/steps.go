@@ -111,7 +111,9 @@ func (r *round) next(ctx context.Context, slot fsm.Slot, missing []source) Step 
 		return r.shareStep(slot, here)
 	case here.State != fsm.Active && here.AuthMode() == fsm.Manual:
 		return r.codeStep(label, waiting(Activate, Code, "Enter its authentication code."), "The node activates the slot.",
-			func(ctx context.Context, code []byte) error { return r.m.Slots.Activate(ctx, r.actor, label, code) })
+			func(ctx context.Context, code []byte) error {
+				return r.m.Slots.Activate(ctx, r.actor.Unreviewed(), label, code)
+			})
 	case here.State != fsm.Active || !seated || seat.Mode != here.Mode:
 		return pending(Activate, "The node activates the slot.", func(context.Context) error { r.m.Slots.Nudge(); return nil })
 	case seat.Waits:
@@ -222,7 +224,7 @@ func (r *round) tokenStep(ctx context.Context, slot fsm.Slot, was fsm.Vacancy, n
 }
 
 func (r *round) create(ctx context.Context, n slots.NewSlot) error {
-	err := r.m.Slots.Create(ctx, r.actor, n)
+	err := r.m.Slots.Create(ctx, r.actor.Unreviewed(), n)
 	if err == nil && n.Serial == "" { // a new token restarts the module, which forgets the cards
 		r.update((*session).dropOpening)
 	}
@@ -300,7 +302,9 @@ func (r *round) shareStep(slot fsm.Slot, here slots.View) Step {
 	switch {
 	case !asked && here.Mode == fsm.Manual:
 		return r.codeStep(label, waiting(Share, Code, "Enter its temporary authentication code again."), "The node asks the custodians.",
-			func(ctx context.Context, code []byte) error { return r.m.Slots.Prepare(ctx, r.actor, label, code) })
+			func(ctx context.Context, code []byte) error {
+				return r.m.Slots.Prepare(ctx, r.actor.Unreviewed(), label, code)
+			})
 	case r.s.Live(label, split) < split.Threshold:
 		return r.waitingForAccount(Share, who+" Enable their accounts first.", func(a fsm.Account) bool { return slices.Contains(split.Holders(), a.Name) })
 	}
@@ -334,7 +338,7 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 
 	return pending(action, text, func(ctx context.Context) error {
 		if action == Relock && r.s.Backup.Cards.Need == 0 && backups.LacksLock(r.m.Store, r.s) { // the backup is of another node than the code
-			if err := r.m.Backups.ConfirmCode(ctx, r.actor, r.f.code(current)); err != nil {
+			if err := r.m.Backups.ConfirmCode(ctx, r.actor.Unreviewed(), r.f.code(current)); err != nil {
 				return fmt.Errorf("verifying the backup key: %w", err)
 			}
 		}
@@ -344,7 +348,7 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 			q.Previous = r.f.code(previous)
 		}
 
-		v, err := r.m.Domains.Run(ctx, r.actor, slot.Label, q)
+		v, err := r.m.Domains.Run(ctx, r.actor.Unreviewed(), slot.Label, q)
 		if v.Cards != nil {
 			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, action: action, slots: []string{slot.Label}} })
 		}

@@ -82,7 +82,7 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 		return r.f.read(from, func(b *backup.File, code *backup.Code) error {
 			return restore.WithTokens(b, code, func(list []slots.Secret) error {
 				n.Code = list[i].Code
-				return r.f.files.tryOnce(attemptName(code, list[i]), func() error { return create(ctx, r.actor, n) })
+				return r.f.files.tryOnce(attemptName(code, list[i]), func() error { return create(ctx, r.actor.Unreviewed(), n) })
 			})
 		})
 	})

@@ -160,7 +160,7 @@ func (a *Apps) deliverFile(ctx context.Context, app fsm.App, label string) error
 	defer clear(code)
 	return a.codes.Put(app.Name, label, code, app.Delivery, func(write func() error) error {
 		detail := "the code of slot " + label + " to " + a.codes.Path(app.Name, label) + ", node " + a.h.Name()
-		act := acts.Act{Actor: a.h.Self(), Permission: fsm.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
+		act := acts.Act{Caller: a.h.Self(), Permission: fsm.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
 		return a.h.Acts.DoLocally(ctx, act, write)
 	})
 }

@@ -80,7 +80,7 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	r.waits = a.waits
 	r.run = a.restart
 	r.report = a.report
-	r.self = h.Self()
+	r.self = h.Self().Actor
 	r.takeTurn = a.takeTurn
 	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, fsm.TurnWait) }
 	return a
@@ -108,17 +108,17 @@ func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 
 // Put creates or changes an application. replaces is the version that the actor saw, 0 for a new application, or nil to
 // skip the check. It returns fsm.Changed if the version differs.
-func (a *Apps) Put(ctx context.Context, actor fsm.Actor, app fsm.App, replaces *uint64) error {
+func (a *Apps) Put(ctx context.Context, caller fsm.Caller, app fsm.App, replaces *uint64) error {
 	// set by the cluster, and not covered by approvals
 	app.Version = 0
 	app.Runs = nil
 	app.Turns = nil
-	return a.h.Apply(ctx, &fsm.PutApp{App: app, Replaces: replaces}, actor)
+	return a.h.Apply(ctx, &fsm.PutApp{App: app, Replaces: replaces}, caller)
 }
 
 // Remove forgets an application. The program itself is not touched.
-func (a *Apps) Remove(ctx context.Context, actor fsm.Actor, name string) error {
-	return a.h.Apply(ctx, &fsm.RemoveApp{Name: name}, actor)
+func (a *Apps) Remove(ctx context.Context, caller fsm.Caller, name string) error {
+	return a.h.Apply(ctx, &fsm.RemoveApp{Name: name}, caller)
 }
 
 // List returns the applications, by name.
@@ -154,11 +154,11 @@ func (a *Apps) Using(slot string) []string {
 
 // Restart restarts an application on this node at a user's request, even if it waits for a slot or for its turn.
 // A failed restart is retried.
-func (a *Apps) Restart(ctx context.Context, actor fsm.Actor, name string) (acts.RestartResult, error) {
+func (a *Apps) Restart(ctx context.Context, caller fsm.Caller, name string) (acts.RestartResult, error) {
 	if err := a.restartable(name); err != nil {
 		return acts.RestartResult{}, err
 	}
-	r, err := a.runner.force(ctx, actor, name, "asked for by "+actor.String())
+	r, err := a.runner.force(ctx, caller, name, "asked for by "+caller.String())
 	r.Again = a.runner.next(name)
 	if r.Detail != "" {
 		err = fmt.Errorf("application %q was not restarted: %w", name, err)
@@ -173,7 +173,7 @@ func (a *Apps) RestartJob(actor fsm.Actor, name string) (*acts.Job, error) {
 	}
 	return a.h.Jobs.Start("restart", "app/"+name, actor, func(ctx context.Context, pr *acts.Progress) error {
 		pr.Say("%s, on node %s", describeRestart(a.h.State().Apps[name].Restart), a.h.Name())
-		r, err := a.Restart(ctx, actor, name)
+		r, err := a.Restart(ctx, actor.Unreviewed(), name)
 		if err == nil {
 			pr.Say("application %s is up", name)
 		} else if !r.Again.IsZero() {
@@ -346,9 +346,9 @@ func (a *Apps) forget(apps map[string]fsm.App) {
 const actRestart = "app.restart"
 
 // restart restarts an application as an audited act, and reports the result to the cluster.
-func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (tried bool, err error) {
+func (a *Apps) restart(ctx context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
-	act := acts.Act{Actor: actor, Permission: fsm.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
+	act := acts.Act{Caller: caller, Permission: fsm.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
 	err = a.h.Acts.DoLocally(ctx, act, func() error {
 		tried = true
 		a.setUnderWay(app.Name)
@@ -368,7 +368,7 @@ func (a *Apps) restart(ctx context.Context, app fsm.App, actor fsm.Actor, run fs
 		run.Detail = acts.Line(err.Error())
 		a.h.Log.Error("an application was not restarted", "application", app.Name, "error", err)
 	}
-	if tried || actor == a.h.Self() {
+	if tried || caller.Actor == a.h.Self().Actor {
 		a.report(ctx, app.Name, run)
 	}
 	return tried, err

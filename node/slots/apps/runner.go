@@ -18,7 +18,7 @@ type runner struct {
 	apps  func() map[string]fsm.App // of this node
 	waits func(name string) string  // what one waits for before it can be started
 	// run restarts one application in the name of actor. tried is false where that was not permitted.
-	run func(ctx context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (tried bool, err error)
+	run func(ctx context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (tried bool, err error)
 	// report reports that an application was not restarted.
 	report func(ctx context.Context, app string, run fsm.Run)
 	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting announces such a wait.
@@ -149,7 +149,7 @@ func (r *runner) runNow(ctx context.Context, reason string, names []string) []ac
 }
 
 // force restarts one application at a user's request, whatever it waits for.
-func (r *runner) force(ctx context.Context, actor fsm.Actor, name, reason string) (acts.RestartResult, error) {
+func (r *runner) force(ctx context.Context, caller fsm.Caller, name, reason string) (acts.RestartResult, error) {
 	select {
 	case r.busy <- struct{}{}:
 		defer func() { <-r.busy }()
@@ -160,7 +160,7 @@ func (r *runner) force(ctx context.Context, actor fsm.Actor, name, reason string
 	before, planned := r.plans[name]
 	p := r.put(name, plan{reason: reason, try: 1})
 	r.mu.Unlock()
-	res, tried, err := r.attempt(ctx, name, actor, p)
+	res, tried, err := r.attempt(ctx, name, caller, p)
 	if !tried { // restore the previous plan
 		r.mu.Lock()
 		if r.plans[name].id == p.id {
@@ -275,7 +275,7 @@ func (r *runner) runPlan(ctx context.Context, name string, p plan) acts.RestartR
 		if h := r.await(ctx, app, p); h != (Hold{}) {
 			return acts.RestartResult{App: name, Detail: "it is restarted later, because " + h.Cause}
 		}
-		res, _, _ := r.attempt(ctx, name, r.self, p)
+		res, _, _ := r.attempt(ctx, name, r.self.Unreviewed(), p)
 		return res
 	}
 	res := acts.RestartResult{App: name, Detail: fmt.Sprintf("application %s, which must be running first, was not restarted", before)}
@@ -326,19 +326,19 @@ func (r *runner) begin(name string, p plan) plan {
 }
 
 // attempt restarts an application and plans the next try if that failed.
-func (r *runner) attempt(ctx context.Context, name string, actor fsm.Actor, p plan) (res acts.RestartResult, tried bool, err error) {
+func (r *runner) attempt(ctx context.Context, name string, caller fsm.Caller, p plan) (res acts.RestartResult, tried bool, err error) {
 	app, ok := r.apps()[name]
 	if !ok {
 		r.drop(name, p)
 		return res, false, acts.Refuse("application %q does not run on this node", name)
 	}
 	p = r.begin(name, p)
-	tried, err = r.run(ctx, app, actor, fsm.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
+	tried, err = r.run(ctx, app, caller, fsm.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
 	res = acts.RestartResult{App: name, OK: err == nil}
 	if err != nil {
 		res.Detail = acts.Line(err.Error())
 	}
-	if !tried && actor != r.self {
+	if !tried && caller.Actor != r.self {
 		return acts.RestartResult{}, false, err
 	}
 	r.mu.Lock()

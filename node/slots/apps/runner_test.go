@@ -37,8 +37,8 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 		s.apps = func() map[string]fsm.App { return s.all }
 		s.waits = func(name string) string { return s.wait[name] }
 		s.self = fsm.Actor{Kind: fsm.ByNode, Name: "node1"}
-		s.run = func(_ context.Context, app fsm.App, actor fsm.Actor, run fsm.Run) (bool, error) {
-			if actor.Name == "nobody" {
+		s.run = func(_ context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (bool, error) {
+			if caller.Name == "nobody" {
 				return false, errors.New("denied")
 			}
 			word := "up"
@@ -170,7 +170,7 @@ func TestRestartNotPermitted(t *testing.T) {
 		s.fail["a"] = 1
 		s.schedule(running, "r", "a")
 		time.Sleep(5 * time.Second)
-		if _, err := s.force(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}, "a", "by hand"); err == nil {
+		if _, err := s.force(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed(), "a", "by hand"); err == nil {
 			t.Error("it was permitted")
 		}
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a up (r, 2/4)")

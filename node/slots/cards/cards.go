@@ -144,9 +144,9 @@ func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *car
 }
 
 // Answer answers the actor's request with the card that has a public key. It clears the PIN, which is empty for a PIN pad.
-func (c *Cards) Answer(ctx context.Context, actor fsm.Actor, asked card.Asked, point, pin []byte) (answer string, err error) {
+func (c *Cards) Answer(ctx context.Context, caller fsm.Caller, asked card.Asked, point, pin []byte) (answer string, err error) {
 	defer clear(pin)
-	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func(string) error {
+	err = c.do(ctx, acts.Act{Caller: caller, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func(string) error {
 		answer, err = c.readers.Answer(ctx, point, pin, asked)
 		return err
 	})
@@ -155,10 +155,10 @@ func (c *Cards) Answer(ctx context.Context, actor fsm.Actor, asked card.Asked, p
 
 // ChangePIN gives the card with an ID or a public key another PIN, and returns its check value or serial number. It clears both PINs,
 // which are empty for a PIN pad.
-func (c *Cards) ChangePIN(ctx context.Context, actor fsm.Actor, id, old, next []byte) (changed string, err error) {
+func (c *Cards) ChangePIN(ctx context.Context, caller fsm.Caller, id, old, next []byte) (changed string, err error) {
 	defer clear(old)
 	defer clear(next)
-	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.pin"}, id, nil, func(name string) error {
+	err = c.do(ctx, acts.Act{Caller: caller, Name: "card.pin"}, id, nil, func(name string) error {
 		changed = name
 		return c.readers.ChangePIN(ctx, id, old, next)
 	})
@@ -168,7 +168,7 @@ func (c *Cards) ChangePIN(ctx context.Context, actor fsm.Actor, id, old, next []
 // do authorizes and records an operation, also without a majority. Card errors are shown to the actor.
 func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Asked, f func(name string) error) error {
 	// The card is checked as a whole, so that another of its keys gives no access to its PIN.
-	cards, err := c.Inserted(ctx, act.Actor, asked)
+	cards, err := c.Inserted(ctx, act.Caller.Actor, asked)
 	if err != nil {
 		return err
 	}

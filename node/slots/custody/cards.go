@@ -35,7 +35,7 @@ func (k *Cards) request(actor fsm.Actor, custodian string, life time.Duration) c
 }
 
 // requestShares creates a request for shares, and records its number in the audit log.
-func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Request, p fsm.Permission, object, purpose string) (card.Asked, error) {
+func (k *Cards) requestShares(ctx context.Context, caller fsm.Caller, r card.Request, p fsm.Permission, object, purpose string) (card.Asked, error) {
 	a, err := k.requests.Give(r, k.c.h.Now())
 	if err != nil {
 		return a, err
@@ -46,7 +46,7 @@ func (k *Cards) requestShares(ctx context.Context, actor fsm.Actor, r card.Reque
 		slots = append(slots, w.Slot)
 	}
 
-	act := acts.Act{Actor: actor, Permission: p, Name: "custody.ask-card", Object: object, Scope: fsm.NewScope(slots),
+	act := acts.Act{Caller: caller, Permission: p, Name: "custody.ask-card", Object: object, Scope: fsm.NewScope(slots),
 		Detail: fmt.Sprintf("request number %s to a card of %s, %s", a.Number(), r.Custodian, purpose)}
 	if err := k.c.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return card.Asked{}, err
@@ -76,27 +76,27 @@ func (k *Cards) takeAnswer(ctx context.Context, actor fsm.Actor, account string,
 
 // Register asks a card to register for the actor, whose password the caller has checked. A first card takes the place of a
 // passphrase in new splits, so it needs that passphrase, which is wiped.
-func (k *Cards) Register(ctx context.Context, actor fsm.Actor, passphrase []byte) (card.Asked, error) {
+func (k *Cards) Register(ctx context.Context, caller fsm.Caller, passphrase []byte) (card.Asked, error) {
 	defer clear(passphrase)
-	if err := k.c.checkPerson(actor); err != nil {
+	if err := k.c.checkPerson(caller.Actor); err != nil {
 		return card.Asked{}, err
 	}
 
 	s := k.c.h.State()
-	if err := s.MayAddCard(actor.Name, nil); err != nil {
+	if err := s.MayAddCard(caller.Name, nil); err != nil {
 		return card.Asked{}, err
 	}
 
-	if NeedsPassphrase(s.Custodians[actor.Name]) {
-		keys, _, err := k.c.open(ctx, actor, "", passphrase, false)
+	if NeedsPassphrase(s.Custodians[caller.Name]) {
+		keys, _, err := k.c.open(ctx, caller, "", passphrase, false)
 		if err != nil {
 			return card.Asked{}, err
 		}
 		keys.wipe()
 	}
 
-	r := k.request(actor, actor.Name, registerLife)
-	r.Holder = actor.Name
+	r := k.request(caller.Actor, caller.Name, registerLife)
+	r.Holder = caller.Name
 	return k.requests.Register(r, k.c.h.Now())
 }
 
@@ -110,18 +110,20 @@ type Added struct {
 }
 
 // Add takes the answer to Register, or to Added.Next.
-func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added, error) {
-	if err := k.c.checkPerson(actor); err != nil {
+func (k *Cards) Add(ctx context.Context, caller fsm.Caller, answer []byte) (Added, error) {
+	if err := k.c.checkPerson(caller.Actor); err != nil {
 		return Added{}, err
 	}
 
-	t, err := k.takeAnswer(ctx, actor, actor.Name, answer, func(a card.Asked) bool { return (a.Do == card.Register && !a.HandsOver()) || a.Spare != nil })
+	t, err := k.takeAnswer(ctx, caller.Actor, caller.Name, answer, func(a card.Asked) bool {
+		return (a.Do == card.Register && !a.HandsOver()) || a.Spare != nil
+	})
 	if err != nil {
 		return Added{}, err
 	}
 	defer t.Wipe()
 
-	cmd := &fsm.AddCustodianCard{Account: actor.Name, Point: t.Point, Software: t.File}
+	cmd := &fsm.AddCustodianCard{Account: caller.Name, Point: t.Point, Software: t.File}
 	s := k.c.h.State()
 	switch {
 	// The second step for a spare: a registered card (t.Point) has answered, and its shares are copied for the spare.
@@ -131,33 +133,33 @@ func (k *Cards) Add(ctx context.Context, actor fsm.Actor, answer []byte) (Added,
 			return Added{}, err
 		}
 	// The first step for a spare: the new card has answered, and one of the registered cards must answer next.
-	case len(s.Custodians[actor.Name].Cards) > 0:
-		next, err := k.askForSpare(ctx, s, actor, t.Point, t.File)
+	case len(s.Custodians[caller.Name].Cards) > 0:
+		next, err := k.askForSpare(ctx, s, caller, t.Point, t.File)
 		return Added{card.Check(t.Point), &next}, err
 	}
 
-	return Added{Card: card.Check(cmd.Point)}, k.c.h.Apply(ctx, cmd, actor)
+	return Added{Card: card.Check(cmd.Point)}, k.c.h.Apply(ctx, cmd, caller)
 }
 
 // askForSpare asks the registered cards of the actor for the shares that a spare lacks.
-func (k *Cards) askForSpare(ctx context.Context, s *fsm.State, actor fsm.Actor, spare []byte, software bool) (card.Asked, error) {
-	if err := s.MayAddCard(actor.Name, spare); err != nil {
+func (k *Cards) askForSpare(ctx context.Context, s *fsm.State, caller fsm.Caller, spare []byte, software bool) (card.Asked, error) {
+	if err := s.MayAddCard(caller.Name, spare); err != nil {
 		return card.Asked{}, err
 	}
 
-	r := k.request(actor, actor.Name, registerLife)
+	r := k.request(caller.Actor, caller.Name, registerLife)
 	r.Spare = spare
 	r.Software = software
-	for _, c := range s.Custodians[actor.Name].Cards {
+	for _, c := range s.Custodians[caller.Name].Cards {
 		r.Cards = append(r.Cards, c.Point)
 	}
 
 	for _, share := range s.Shares(func(share fsm.Share) bool {
-		return share.Account == actor.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
+		return share.Account == caller.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
 	}) {
 		r.Wanted = append(r.Wanted, k.c.shareRequest(s, share))
 	}
-	return k.requestShares(ctx, actor, r, fsm.MayKeepAccount, "account/"+actor.Name, "for the spare card "+card.Check(spare))
+	return k.requestShares(ctx, caller, r, fsm.MayKeepAccount, "account/"+caller.Name, "for the spare card "+card.Check(spare))
 }
 
 // copies verifies the shares that a card has given, and encrypts them for its spare.
@@ -181,7 +183,7 @@ func (k *Cards) copies(s *fsm.State, t card.Taken) (list []fsm.CopiedShare, err 
 }
 
 // Remove ends the registration of a custodian's card.
-func (k *Cards) Remove(ctx context.Context, actor fsm.Actor, point []byte) error {
+func (k *Cards) Remove(ctx context.Context, caller fsm.Caller, point []byte) error {
 	account := k.c.h.State().CardCustodian(point)
 	if account == "" {
 		return acts.Refuse("the card %s is not registered for a custodian", card.Check(point))
@@ -189,16 +191,16 @@ func (k *Cards) Remove(ctx context.Context, actor fsm.Actor, point []byte) error
 
 	// A stolen card must not count, so no loss stops a request without an ID. One with an ID is for the loss that a person has seen.
 	remove := &fsm.RemoveCustodianCard{Account: account, Point: point}
-	if fsm.HasLossID(ctx) {
+	if caller.HasLossID() {
 		s := k.c.h.State()
-		if err := s.Review(ctx, remove, actor); err != nil {
+		if err := s.Review(ctx, remove, caller); err != nil {
 			return err
 		}
-		if _, err := s.CheckLoss(ctx, remove, actor, k.c.h.Name()); err != nil {
+		if _, err := s.CheckLoss(remove, caller, k.c.h.Name()); err != nil {
 			return err
 		}
 	}
-	return k.c.h.Apply(ctx, remove, actor)
+	return k.c.h.Apply(ctx, remove, caller)
 }
 
 // A HandOver says who gets a card.
@@ -254,14 +256,14 @@ func (k *Cards) NeedsApproval(actor fsm.Actor, a card.Asked) bool {
 }
 
 // HandOver takes the answer to AskHandOver, and returns the public key of the card.
-func (k *Cards) HandOver(ctx context.Context, actor fsm.Actor, answer []byte) ([]byte, error) {
-	t, err := k.requests.Take(answer, actor.String(), k.c.h.Now(), card.Asked.HandsOver)
+func (k *Cards) HandOver(ctx context.Context, caller fsm.Caller, answer []byte) ([]byte, error) {
+	t, err := k.requests.Take(answer, caller.String(), k.c.h.Now(), card.Asked.HandsOver)
 	if err != nil {
-		return nil, k.c.h.Acts.RefuseCardAnswer(actor, err)
+		return nil, k.c.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
 	cmd, err := HandOver{t.Point, t.Custodian, t.Holder}.command(k.c.h.State(), t.File)
 	if err != nil {
 		return nil, err
 	}
-	return t.Point, k.c.h.Apply(ctx, cmd, actor)
+	return t.Point, k.c.h.Apply(ctx, cmd, caller)
 }

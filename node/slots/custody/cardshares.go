@@ -19,8 +19,8 @@ const needsTimeout = 10 * time.Second
 
 // AskCard asks a custodian's cards for the shares that nodes wait for. Activate takes the answer. The audit log gets the number of the
 // request first, so that a custodian who gets it from another person can check that it is from a node.
-func (c *Custody) AskCard(ctx context.Context, actor fsm.Actor, a Activation) (card.Asked, error) {
-	custodian, err := c.acting(actor, a.As)
+func (c *Custody) AskCard(ctx context.Context, caller fsm.Caller, a Activation) (card.Asked, error) {
+	custodian, err := c.acting(caller, a.As)
 	if err != nil {
 		return card.Asked{}, err
 	}
@@ -33,7 +33,7 @@ func (c *Custody) AskCard(ctx context.Context, actor fsm.Actor, a Activation) (c
 		return card.Asked{}, acts.Refuse("%s has no smart card: register one under \"Your account\"", custodian.Name)
 	}
 
-	r := c.Cards.request(actor, custodian.Name, shareLife)
+	r := c.Cards.request(caller.Actor, custodian.Name, shareLife)
 	r.Nodes = a.Nodes
 	if r.Wanted, err = c.neededShares(s, custodian.Name, c.allNeeds(ctx, s, a.Nodes), a.Requests); err != nil {
 		return card.Asked{}, err
@@ -50,7 +50,7 @@ func (c *Custody) AskCard(ctx context.Context, actor fsm.Actor, a Activation) (c
 		slots = append(slots, w.Slot)
 	}
 	slices.Sort(slots)
-	return c.Cards.requestShares(ctx, actor, r, fsm.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
+	return c.Cards.requestShares(ctx, caller, r, fsm.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
 }
 
 type nodeNeed struct {
@@ -145,15 +145,15 @@ func purposeOf(s *fsm.State, n nodeNeed) card.Purpose {
 }
 
 // readCardAnswer verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
-func (c *Custody) readCardAnswer(ctx context.Context, actor fsm.Actor, a *Activation) (credential, fsm.Actor, error) {
-	custodian, err := c.acting(actor, a.As)
+func (c *Custody) readCardAnswer(ctx context.Context, caller fsm.Caller, a *Activation) (credential, fsm.Caller, error) {
+	custodian, err := c.acting(caller, a.As)
 	if err != nil {
-		return nil, actor, err
+		return nil, caller, err
 	}
 
-	t, err := c.Cards.takeAnswer(ctx, actor, custodian.Name, a.Answer, func(r card.Asked) bool { return r.Do == card.Give && r.Spare == nil })
+	t, err := c.Cards.takeAnswer(ctx, caller.Actor, custodian.Name, a.Answer, func(r card.Asked) bool { return r.Do == card.Give && r.Spare == nil })
 	if err != nil {
-		return nil, actor, err
+		return nil, caller, err
 	}
 
 	a.Nodes = t.Nodes

@@ -32,13 +32,13 @@ type NewCustody struct {
 
 // Publish splits a new code for a slot and publishes it. No token has it yet: each takes it once enough of
 // the custodians have taken part.
-func (c *Custody) Publish(ctx context.Context, actor fsm.Actor, n NewCustody) error {
+func (c *Custody) Publish(ctx context.Context, caller fsm.Caller, n NewCustody) error {
 	s := c.h.State()
 	slot, ok := s.Slots[n.Slot]
 	if !ok {
 		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
 	}
-	if err := fsm.Authorize(s, actor, c.h.Name(), fsm.MayManageCodes, n.Slot); err != nil {
+	if err := fsm.Authorize(s, caller.Actor, c.h.Name(), fsm.MayManageCodes, n.Slot); err != nil {
 		return err
 	}
 	if len(n.Nodes) == 0 {
@@ -62,7 +62,7 @@ func (c *Custody) Publish(ctx context.Context, actor fsm.Actor, n NewCustody) er
 		return err
 	}
 	defer clear(secret)
-	return c.publish(ctx, actor, n, newest, slot.NextGeneration(), secret)
+	return c.publish(ctx, caller, n, newest, slot.NextGeneration(), secret)
 }
 
 // checkTokens refuses tokens that cannot use a shared code, before anything is published.
@@ -83,16 +83,16 @@ func (c *Custody) checkTokens(slot fsm.Slot, nodes []string) error {
 }
 
 // publish splits a secret and replicates the split. base is the split that it follows.
-func (c *Custody) publish(ctx context.Context, actor fsm.Actor, n NewCustody, base fsm.Split, generation int, secret []byte) error {
+func (c *Custody) publish(ctx context.Context, caller fsm.Caller, n NewCustody, base fsm.Split, generation int, secret []byte) error {
 	cmd, err := c.split(n, base, generation, secret)
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, cmd, actor)
+	return c.h.Apply(ctx, cmd, caller)
 }
 
 // reviewReplacement shows what follows once the custodians agree. Only they have the secret, so it splits a random one.
-func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewCustody, base fsm.Split) error {
+func (c *Custody) reviewReplacement(ctx context.Context, caller fsm.Caller, n NewCustody, base fsm.Split) error {
 	secret, err := newSecret()
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (c *Custody) reviewReplacement(ctx context.Context, actor fsm.Actor, n NewC
 		return err
 	}
 	cmd.Split.Check = base.Check
-	return c.h.State().Review(ctx, cmd, actor)
+	return c.h.State().Review(ctx, cmd, caller)
 }
 
 // split divides a secret among the custodians of n, and returns the command that publishes the shares as the successor of base.
@@ -168,12 +168,12 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 }
 
 // Withdraw removes a split whose code no token has yet.
-func (c *Custody) Withdraw(ctx context.Context, actor fsm.Actor, label string) error {
+func (c *Custody) Withdraw(ctx context.Context, caller fsm.Caller, label string) error {
 	p, ok := c.h.State().Slots[label].Newest()
 	if !ok {
 		return acts.Refuse("slot %q has no custodians", label)
 	}
-	return c.h.Apply(ctx, &fsm.RemoveSplit{Slot: label, Split: p.ID}, actor)
+	return c.h.Apply(ctx, &fsm.RemoveSplit{Slot: label, Split: p.ID}, caller)
 }
 
 // requestLife is the time that custodians have to agree to a request.
@@ -215,10 +215,10 @@ type requests struct {
 func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[string]*request{}} }
 
 // submit stores a request, as an audited act.
-func (c *requests) submit(ctx context.Context, r *request, what string) (string, error) {
+func (c *requests) submit(ctx context.Context, caller fsm.Caller, r *request, what string) (string, error) {
 	r.id = fsm.NewID()
 	r.until = time.Now().Add(requestLife)
-	act := acts.Act{Actor: r.actor, Permission: fsm.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
+	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
 	err := c.h.Acts.Do(ctx, act, func() error {
 		c.reqMu.Lock()
 		defer c.reqMu.Unlock()
@@ -269,7 +269,7 @@ func (c *Custody) Tend(ctx context.Context) {
 }
 
 // Replace requests new custodians for a slot's current code. It takes effect once enough current custodians agree at this node.
-func (c *Custody) Replace(ctx context.Context, actor fsm.Actor, n NewCustody) (string, error) {
+func (c *Custody) Replace(ctx context.Context, caller fsm.Caller, n NewCustody) (string, error) {
 	p, ok := c.h.State().Slots[n.Slot].Newest()
 	if !ok {
 		return "", acts.Refuse("slot %q has no custodians yet", n.Slot)
@@ -288,26 +288,26 @@ func (c *Custody) Replace(ctx context.Context, actor fsm.Actor, n NewCustody) (s
 	n.Nodes = p.Nodes
 	n.Cards = p.Cards
 	slices.Sort(n.Holders)
-	if err := c.reviewReplacement(ctx, actor, n, p); err != nil {
+	if err := c.reviewReplacement(ctx, caller, n, p); err != nil {
 		return "", err
 	}
-	r := &request{purpose: acts.ForReplacing, slot: n.Slot, split: p.ID, actor: actor, custody: n}
-	return c.submit(ctx, r, r.detail(c.h.Name()))
+	r := &request{purpose: acts.ForReplacing, slot: n.Slot, split: p.ID, actor: caller.Actor, custody: n}
+	return c.submit(ctx, caller, r, r.detail(c.h.Name()))
 }
 
 // Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
-func (c *Custody) Leave(ctx context.Context, actor fsm.Actor, label, mode string, code []byte) (string, error) {
+func (c *Custody) Leave(ctx context.Context, caller fsm.Caller, label, mode string, code []byte) (string, error) {
 	generation, err := c.deps.Slots.MayLeaveShared(label, mode, code)
 	if err == nil { // the act that follows once the custodians agree
-		err = c.h.State().Review(ctx, &fsm.BeginAct{Act: "slot.set-mode", Permission: fsm.MayManageCodes, Slot: label, Mode: mode}, actor)
+		err = c.h.State().Review(ctx, &fsm.BeginAct{Act: "slot.set-mode", Permission: fsm.MayManageCodes, Slot: label, Mode: mode}, caller)
 	}
 	if err != nil {
 		clear(code)
 		return "", err
 	}
 	p, _ := c.h.State().Slots[label].Generation(generation)
-	r := &request{purpose: acts.ForLeaving, slot: label, split: p.ID, actor: actor, mode: mode, code: code}
-	return c.submit(ctx, r, "to "+mode+", node "+c.h.Name())
+	r := &request{purpose: acts.ForLeaving, slot: label, split: p.ID, actor: caller.Actor, mode: mode, code: code}
+	return c.submit(ctx, caller, r, "to "+mode+", node "+c.h.Name())
 }
 
 // pendingNeeds returns the needs of the requests that wait for custodians.
@@ -344,14 +344,14 @@ func (c *Custody) replace(ctx context.Context, n acts.ShareNeed, secret []byte) 
 		return "", "", err
 	}
 	base := splitOf(c.h.State().Slots[n.Slot], r.split)
-	if err := c.publish(ctx, r.actor, r.custody, base, base.Generation, secret); err != nil {
+	if err := c.publish(ctx, r.actor.Unreviewed(), r.custody, base, base.Generation, secret); err != nil {
 		return "", "", err
 	}
 	return acts.Changed, r.detail(c.h.Name()), nil
 }
 
 // carryOut performs the action of a need with the secrets of its splits, which the caller wipes. entered is the time of the last share.
-func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, secrets map[string][]byte,
+func (c *Custody) carryOut(ctx context.Context, caller fsm.Caller, n acts.ShareNeed, secrets map[string][]byte,
 	entered time.Time) (result, detail string, err error) {
 	slot := c.h.State().Slots[n.Slot]
 	var codes []slots.SharedCode
@@ -361,9 +361,9 @@ func (c *Custody) carryOut(ctx context.Context, actor fsm.Actor, n acts.ShareNee
 
 	switch n.Purpose {
 	case acts.ForOpening:
-		return acts.Opened, "", c.deps.Slots.OpenShared(ctx, actor, n.Slot, n.Threshold, codes, entered)
+		return acts.Opened, "", c.deps.Slots.OpenShared(ctx, caller, n.Slot, n.Threshold, codes, entered)
 	case acts.ForSwitching:
-		return acts.Changed, "the token has the code of the new custodians now", c.deps.Slots.SwitchShared(ctx, actor, n.Slot, splitOf(slot, n.Splits[0]), codes)
+		return acts.Changed, "the token has the code of the new custodians now", c.deps.Slots.SwitchShared(ctx, caller, n.Slot, splitOf(slot, n.Splits[0]), codes)
 	case acts.ForReplacing:
 		return c.replace(ctx, n, secrets[n.Splits[0]])
 	case acts.ForLeaving:
@@ -388,7 +388,7 @@ func (c *Custody) leave(ctx context.Context, n acts.ShareNeed, secret []byte) (r
 	}
 	defer clear(r.code)
 	now := c.codeOf(n.Slot, splitOf(c.h.State().Slots[n.Slot], r.split), secret)
-	err = c.deps.Slots.LeaveShared(ctx, r.actor, n.Slot, n.Threshold, now, r.mode, r.code)
+	err = c.deps.Slots.LeaveShared(ctx, r.actor.Unreviewed(), n.Slot, n.Threshold, now, r.mode, r.code)
 	return acts.Changed, r.detail(c.h.Name()), err
 }
 

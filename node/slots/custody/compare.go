@@ -37,7 +37,7 @@ func (c *Custody) CompareCode(ctx context.Context, node, slot string, code []byt
 	defer cancel()
 
 	var answer compareAnswer
-	h := handover{Kind: handCompare, To: node, Slot: slot, Actor: c.h.Self()}
+	h := handover{Kind: handCompare, To: node, Slot: slot, Actor: c.h.Self().Actor}
 	if err := c.handovers.send(ctx, ComparePath, h, code, &answer); err != nil {
 		return false, err
 	}

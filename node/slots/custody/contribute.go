@@ -20,7 +20,7 @@ import (
 // (see collect.go), decrypts the matching shares, and sends them. The receiving node verifies and collects them, and acts once it has enough.
 
 // contribute hands the custodian's shares to every node that needs them, and wipes the key.
-func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credential, nodes, requests []string, r *openings) {
+func (c *Custody) contribute(ctx context.Context, caller fsm.Caller, keys credential, nodes, requests []string, r *openings) {
 	defer keys.wipe()
 	s := c.h.State()
 	var work sync.WaitGroup
@@ -34,7 +34,7 @@ func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credenti
 			defer func() { <-turn }()
 			ctx, cancel := context.WithTimeout(ctx, openTimeout)
 			defer cancel()
-			c.contributeTo(ctx, s, name, actor, keys, requests, r)
+			c.contributeTo(ctx, s, name, caller, keys, requests, r)
 		})
 	}
 
@@ -42,17 +42,17 @@ func (c *Custody) contribute(ctx context.Context, actor fsm.Actor, keys credenti
 }
 
 // contributeTo gives one node the shares that it needs, and adds the results to r.
-func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, actor fsm.Actor, keys credential, requests []string, r *openings) {
+func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, caller fsm.Caller, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
-		if list := c.unreached(s, node, actor.Name); len(list) > 0 {
+		if list := c.unreached(s, node, caller.Name); len(list) > 0 {
 			r.expect(len(list))
 			r.add(list...)
 		}
 		return
 	}
 
-	given, problems := c.shares(s, node, needs, actor.Name, keys, requests)
+	given, problems := c.shares(s, node, needs, caller.Name, keys, requests)
 	defer func() {
 		for _, g := range given {
 			clear(g.Share)
@@ -61,7 +61,7 @@ func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, a
 
 	var list []acts.Opening
 	if len(given) > 0 {
-		list, err = c.sendShares(ctx, node, actor, given)
+		list, err = c.sendShares(ctx, node, caller, given)
 		c.recheck(ctx, node)
 	}
 	if err != nil && !acts.IsRefusal(err) {
@@ -196,9 +196,9 @@ func (c *Custody) share(s *fsm.State, n acts.ShareNeed, p fsm.Split, account str
 }
 
 // sendShares sends shares to a node and returns the results.
-func (c *Custody) sendShares(ctx context.Context, node string, actor fsm.Actor, given []givenShare) ([]acts.Opening, error) {
+func (c *Custody) sendShares(ctx context.Context, node string, caller fsm.Caller, given []givenShare) ([]acts.Opening, error) {
 	if node == c.h.Name() {
-		return c.accept(ctx, actor, given), nil
+		return c.accept(ctx, caller, given), nil
 	}
 
 	b, err := json.Marshal(given)
@@ -208,7 +208,7 @@ func (c *Custody) sendShares(ctx context.Context, node string, actor fsm.Actor, 
 	defer clear(b)
 
 	var a peerAnswer
-	if err := c.handovers.send(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: actor}, b, &a); err != nil {
+	if err := c.handovers.send(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: caller.Actor}, b, &a); err != nil {
 		return nil, err
 	}
 
@@ -239,7 +239,7 @@ func readShares(secret []byte) ([]givenShare, error) {
 }
 
 // accept stores a custodian's shares, and performs the actions that now have enough.
-func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShare) []acts.Opening {
+func (c *Custody) accept(ctx context.Context, caller fsm.Caller, given []givenShare) []acts.Opening {
 	entered := tokens.JustNow()
 	var list []acts.Opening
 	var touched []needKey
@@ -254,7 +254,7 @@ func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShar
 	for _, g := range given {
 		k := needKey{g.Slot, g.Purpose, g.Request}
 		n, ok := needs[k]
-		twice, err := c.acceptOne(ctx, actor, n, ok, k, g)
+		twice, err := c.acceptOne(ctx, caller.Actor, n, ok, k, g)
 		again[k] = again[k] || twice
 		if err != nil && !bad[k] {
 			bad[k] = true
@@ -268,7 +268,7 @@ func (c *Custody) accept(ctx context.Context, actor fsm.Actor, given []givenShar
 	slices.SortFunc(touched, func(a, b needKey) int { return priorityOf(a) - priorityOf(b) })
 	for _, k := range touched {
 		if !bad[k] {
-			o := c.advance(ctx, actor, needs[k], entered)
+			o := c.advance(ctx, caller, needs[k], entered)
 			if again[k] && o.Result == acts.Waits {
 				o.Detail = "you have already taken part, and each person counts once; " + o.Detail
 			}
@@ -334,7 +334,7 @@ func describePurpose(purpose string) string {
 }
 
 // advance performs the action of a need if there are enough shares, and otherwise reports the count.
-func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, entered time.Time) acts.Opening {
+func (c *Custody) advance(ctx context.Context, caller fsm.Caller, n acts.ShareNeed, entered time.Time) acts.Opening {
 	o := acts.Opening{Slot: n.Slot, Node: c.h.Name(), Result: acts.Waits}
 	s := c.h.State()
 	slot := s.Slots[n.Slot]
@@ -386,7 +386,7 @@ func (c *Custody) advance(ctx context.Context, actor fsm.Actor, n acts.ShareNeed
 		}
 	}()
 	if err == nil {
-		o.Result, o.Detail, err = c.carryOut(ctx, actor, n, secrets, entered)
+		o.Result, o.Detail, err = c.carryOut(ctx, caller, n, secrets, entered)
 	}
 	if err != nil {
 		o.Result = acts.NotOpened

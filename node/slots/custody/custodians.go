@@ -22,16 +22,16 @@ var errWrongPassphrase = errors.New("the custodian passphrase is wrong")
 
 // SetUp creates a custodian key for the acting account, sealed under a passphrase. With replace it discards an existing
 // key, and so the shares that it opens.
-func (c *keyring) SetUp(ctx context.Context, actor fsm.Actor, passphrase []byte, replace bool) error {
+func (c *keyring) SetUp(ctx context.Context, caller fsm.Caller, passphrase []byte, replace bool) error {
 	defer clear(passphrase)
-	if err := c.checkPerson(actor); err != nil {
+	if err := c.checkPerson(caller.Actor); err != nil {
 		return err
 	}
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
 		return err
 	}
-	if c.h.State().Custodians[actor.Name].HasPassphrase() && !replace {
-		return acts.Refuse("%s already has a custodian passphrase: change it with the current one, or give it up together with the shares that it opens", actor.Name)
+	if c.h.State().Custodians[caller.Name].HasPassphrase() && !replace {
+		return acts.Refuse("%s already has a custodian passphrase: change it with the current one, or give it up together with the shares that it opens", caller.Name)
 	}
 
 	key, err := hpke.MLKEM1024P384().GenerateKey()
@@ -46,23 +46,23 @@ func (c *keyring) SetUp(ctx context.Context, actor fsm.Actor, passphrase []byte,
 	defer clear(seed)
 
 	id := fsm.NewID()
-	sealed, err := c.sealKey(ctx, actor.Name, id, seed, passphrase)
+	sealed, err := c.sealKey(ctx, caller.Name, id, seed, passphrase)
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &fsm.PutCustodian{Account: actor.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, actor)
+	return c.h.Apply(ctx, &fsm.PutCustodian{Account: caller.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, caller)
 }
 
 // Change seals a custodian key under another passphrase. The key is the actor's or, at a node's console, that of account,
 // which the old passphrase authenticates. A wrong one is recorded in the audit log.
-func (c *keyring) Change(ctx context.Context, actor fsm.Actor, account string, old, passphrase []byte) error {
+func (c *keyring) Change(ctx context.Context, caller fsm.Caller, account string, old, passphrase []byte) error {
 	defer clear(old)
 	defer clear(passphrase)
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
 		return err
 	}
 
-	keys, custodian, err := c.open(ctx, actor, account, old, false)
+	keys, custodian, err := c.open(ctx, caller, account, old, false)
 	if err != nil {
 		return err
 	}
@@ -166,29 +166,29 @@ func (n splitName) openShare(account string, share fsm.Share, seed []byte) ([]by
 }
 
 // acting returns the custodian: the actor, or the account that a user at a node's console claims. The caller must authenticate it.
-func (c *keyring) acting(actor fsm.Actor, as string) (fsm.Actor, error) {
+func (c *keyring) acting(caller fsm.Caller, as string) (fsm.Caller, error) {
 	if as != "" {
-		if actor.Kind != fsm.ByConsole {
-			return actor, acts.Refuse("you can only give your own share")
+		if caller.Kind != fsm.ByConsole {
+			return caller, acts.Refuse("you can only give your own share")
 		}
-		actor = fsm.Actor{Kind: fsm.ByAccount, Name: as}
+		caller = caller.As(fsm.Actor{Kind: fsm.ByAccount, Name: as})
 	}
-	return actor, c.checkPerson(actor)
+	return caller, c.checkPerson(caller.Actor)
 }
 
 // open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
 // custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
-func (c *keyring) open(ctx context.Context, actor fsm.Actor, as string, passphrase []byte, carried bool) (custodianKeys, fsm.Actor, error) {
-	custodian, err := c.acting(actor, as)
+func (c *keyring) open(ctx context.Context, caller fsm.Caller, as string, passphrase []byte, carried bool) (custodianKeys, fsm.Caller, error) {
+	custodian, err := c.acting(caller, as)
 	if err != nil {
-		return nil, actor, err
+		return nil, caller, err
 	}
 	keys, err := c.unlock(ctx, custodian.Name, passphrase, carried)
 	if errors.Is(err, errWrongPassphrase) {
-		c.h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "account/"+custodian.Name, fsm.Refused, "wrong custodian passphrase")
+		c.h.Acts.Note(ctx, caller.Actor, fsm.NoteShareRefused, "account/"+custodian.Name, fsm.Refused, "wrong custodian passphrase")
 	}
 	if err != nil {
-		return nil, actor, err
+		return nil, caller, err
 	}
 	return keys, custodian, nil
 }

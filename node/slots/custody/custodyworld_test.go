@@ -40,7 +40,7 @@ func (f *slotsOf) IsOpenWith(string, []byte) (bool, error) { return false, nil }
 
 func (f *slotsOf) AwaitShares() []acts.ShareNeed { return slices.Clone(f.waits) }
 
-func (f *slotsOf) OpenShared(_ context.Context, _ fsm.Actor, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
+func (f *slotsOf) OpenShared(_ context.Context, _ fsm.Caller, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
 	f.opened, err = codes[0].Derive(4, 255)
 	f.waits = nil
 	return err
@@ -58,7 +58,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	for _, name := range names {
 		w.apply(&fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
-		if err := w.SetUp(t.Context(), person(name), []byte(passphrase+name), false); err != nil {
+		if err := w.SetUp(t.Context(), person(name).Unreviewed(), []byte(passphrase+name), false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -70,7 +70,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	return w
 }
 
-func (w *world) apply(c fsm.Command, by fsm.Actor) {
+func (w *world) apply(c fsm.Command, by fsm.Caller) {
 	w.t.Helper()
 	if _, err := w.h.Cluster.Apply(w.t.Context(), c, by); err != nil {
 		w.t.Fatal(err)
@@ -80,7 +80,7 @@ func (w *world) apply(c fsm.Command, by fsm.Actor) {
 // come has a custodian enter the passphrase.
 func (w *world) come(name string) []acts.Opening {
 	w.t.Helper()
-	job, err := w.Activate(w.t.Context(), person(name), Activation{Passphrase: []byte(passphrase + name)})
+	job, err := w.Activate(w.t.Context(), person(name).Unreviewed(), Activation{Passphrase: []byte(passphrase + name)})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -136,11 +136,11 @@ func TestSharesOfOthers(t *testing.T) {
 		"from other custodians": {person("berta"), givenShare{"vault", acts.ForOpening, "", "s9", junk}, "from other custodians"},
 		"no holder":             {person("zoe"), givenShare{"vault", acts.ForOpening, "", p.ID, junk}, "no share"},
 		"removed":               {person("anna"), givenShare{"vault", acts.ForOpening, "", p.ID, junk}, "no custodian passphrase"},
-		"console":               {nodetest.Console, givenShare{"vault", acts.ForOpening, "", p.ID, junk}, "custodian with an account"},
+		"console":               {nodetest.Console.Actor, givenShare{"vault", acts.ForOpening, "", p.ID, junk}, "custodian with an account"},
 		"no need":               {person("berta"), givenShare{"vault", acts.ForLeaving, "x", p.ID, junk}, "no longer needs"},
 		"no slot":               {person("berta"), givenShare{"nowhere", acts.ForOpening, "", p.ID, junk}, "no longer needs"},
 	} {
-		list := m.accept(t.Context(), c.actor, []givenShare{c.given})
+		list := m.accept(t.Context(), c.actor.Unreviewed(), []givenShare{c.given})
 		if len(list) != 1 || list[0].Result != acts.NotOpened || !strings.Contains(list[0].Detail, c.says) {
 			t.Errorf("%s: %+v", name, list)
 		}
@@ -167,7 +167,7 @@ func TestSharesForTheirSplit(t *testing.T) {
 	s.Slots = map[string]fsm.Slot{"vault": slot}
 	for _, name := range []string{"anna", "bert"} {
 		for node, want := range map[string]int{"node1": 1, "node9": 0} {
-			keys, _, err := w.open(t.Context(), person(name), "", []byte(passphrase+name), true)
+			keys, _, err := w.open(t.Context(), person(name).Unreviewed(), "", []byte(passphrase+name), true)
 			if err != nil {
 				t.Fatal(err)
 			}

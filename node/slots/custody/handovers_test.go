@@ -37,7 +37,7 @@ func TestHandover(t *testing.T) {
 	a := node("node1")
 	b := node("node2")
 	c := node("node3")
-	h, err := a.seal(handover{Kind: handCode, To: "node2", Slot: "hand", Actor: nodetest.Console, Age: time.Minute}, []byte("a secret"))
+	h, err := a.seal(handover{Kind: handCode, To: "node2", Slot: "hand", Actor: nodetest.Console.Actor, Age: time.Minute}, []byte("a secret"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestHandover(t *testing.T) {
 		"for another thing":  try(b, "node1", handShares, same),
 		"another slot":       try(b, "node1", handCode, func(h *handover) { h.Slot = "vault" }),
 		"another person":     try(b, "node1", handCode, func(h *handover) { h.Actor = person("anna") }),
-		"by a node":          try(b, "node1", handCode, func(h *handover) { h.Actor = a.h.Self() }),
+		"by a node":          try(b, "node1", handCode, func(h *handover) { h.Actor = a.h.Self().Actor }),
 		"another cluster":    try(b, "node1", handCode, func(h *handover) { h.Cluster = "c9" }),
 		"another nonce":      try(b, "node1", handCode, func(h *handover) { h.Nonce = make([]byte, 16) }),
 		"younger":            try(b, "node1", handCode, func(h *handover) { h.Age = time.Second }),

@@ -51,7 +51,7 @@ const openTimeout = 90 * time.Second
 
 // Activate opens slots on all nodes, as a job with a result for each slot and node. Codes are tried in parallel, but each on one token
 // after the other, until one refuses it. Codes and passphrase are wiped.
-func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (*acts.Job, error) {
+func (c *Custody) Activate(ctx context.Context, caller fsm.Caller, a Activation) (*acts.Job, error) {
 	wipe := func() {
 		for _, code := range a.Codes {
 			clear(code.Code)
@@ -70,9 +70,9 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 	case len(a.Passphrase) > 0 && len(a.Answer) > 0:
 		err = acts.Refuse("use either a passphrase or a smart card at a time")
 	case len(a.Passphrase) > 0:
-		keys, actor, err = c.open(ctx, actor, a.As, a.Passphrase, true)
+		keys, caller, err = c.open(ctx, caller, a.As, a.Passphrase, true)
 	case len(a.Answer) > 0:
-		keys, actor, err = c.readCardAnswer(ctx, actor, &a)
+		keys, caller, err = c.readCardAnswer(ctx, caller, &a)
 	}
 
 	clear(a.Passphrase)
@@ -85,7 +85,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 	}
 
 	entered := tokens.JustNow()
-	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), actor, func(ctx context.Context, pr *acts.Progress) error {
+	return c.h.Jobs.Start("activate", "cluster/"+acts.Line(c.deps.ClusterName()), caller.Actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer wipe()
 		r := &openings{pr: pr, list: missed, total: len(missed)}
 		online := probes{} // asked at once, so that the waits for offline nodes do not add up
@@ -102,7 +102,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 				turn <- struct{}{}
 				defer func() { <-turn }()
 				left := guess.InTurn(guess.HereFirst(t.nodes, c.h.Name()), func(node string) bool {
-					o, refused := c.openOne(ctx, actor, CodeFor{t.Slot, node, t.Code}, online[node](), entered)
+					o, refused := c.openOne(ctx, caller.Unreviewed(), CodeFor{t.Slot, node, t.Code}, online[node](), entered)
 					r.add(o)
 					return refused && !a.TryAll
 				})
@@ -113,7 +113,7 @@ func (c *Custody) Activate(ctx context.Context, actor fsm.Actor, a Activation) (
 		}
 
 		if keys != nil {
-			work.Go(func() { c.contribute(ctx, actor, keys, a.Nodes, a.Requests, r) })
+			work.Go(func() { c.contribute(ctx, caller.Unreviewed(), keys, a.Nodes, a.Requests, r) })
 		}
 		work.Wait()
 		return r.err()
@@ -237,14 +237,14 @@ func (c *Custody) closed(s *fsm.State, label, node string) bool {
 }
 
 // openOne gives one token its code, here or on the other node. refused says that the token may have counted a failed attempt.
-func (c *Custody) openOne(ctx context.Context, actor fsm.Actor, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
+func (c *Custody) openOne(ctx context.Context, caller fsm.Caller, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	o = acts.Opening{Slot: t.Slot, Node: t.Node}
 	var err error
 	switch {
 	case t.Node == c.h.Name():
-		err = c.deps.Slots.ActivateSince(ctx, actor, t.Slot, bytes.Clone(t.Code), entered)
+		err = c.deps.Slots.ActivateSince(ctx, caller, t.Slot, bytes.Clone(t.Code), entered)
 		refused = !leftUntried(err)
 	case !online:
 		o.Result = acts.Unreachable
@@ -252,7 +252,7 @@ func (c *Custody) openOne(ctx context.Context, actor fsm.Actor, t CodeFor, onlin
 		return o, false
 	default:
 		var a peerAnswer
-		h := handover{Kind: handCode, To: t.Node, Slot: t.Slot, Actor: actor, Age: min(time.Since(entered), handoverLife)}
+		h := handover{Kind: handCode, To: t.Node, Slot: t.Slot, Actor: caller.Actor, Age: min(time.Since(entered), handoverLife)}
 		if err = c.handovers.send(ctx, ActivatePath, h, t.Code, &a); err == nil {
 			err = a.err()
 		}

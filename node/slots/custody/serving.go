@@ -23,7 +23,7 @@ func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 		// The login continues if the other node disconnects, so that the token's answer is not lost.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 		defer cancel()
-		err = c.deps.Slots.ActivateSince(ctx, h.Actor, h.Slot, code, time.Now().Add(-h.Age))
+		err = c.deps.Slots.ActivateSince(ctx, h.Actor.Unreviewed(), h.Slot, code, time.Now().Add(-h.Age))
 	}
 	acts.Respond(w, http.StatusOK, answerOf(err))
 }
@@ -54,7 +54,7 @@ func (c *Custody) ServeShares(w http.ResponseWriter, r *http.Request) {
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 	defer cancel()
-	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, h.Actor, given)})
+	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, h.Actor.Unreviewed(), given)})
 	for _, g := range given {
 		clear(g.Share)
 	}

@@ -140,7 +140,7 @@ func (h *host) Shared() fsm.Notices {
 func (h *host) Share(ctx context.Context, change *fsm.RecordNotices) error {
 	m, err := h.member()
 	if err == nil {
-		_, err = m.Cluster.Apply(ctx, change, fsm.Actor{Kind: fsm.ByNode, Name: m.Name()})
+		_, err = m.Cluster.Apply(ctx, change, fsm.Actor{Kind: fsm.ByNode, Name: m.Name()}.Unreviewed())
 	}
 	return err
 }

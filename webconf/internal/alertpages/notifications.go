@@ -35,7 +35,7 @@ func notificationsPage(c *base.Call) error {
 
 func testNotifications(c *base.Call) error {
 	c.ExtendDeadline(base.UploadTime)
-	tests, err := c.Member.TestNotifications(c.Request().Context(), c.Actor, c.ReadForm("test").Text("recipient"))
+	tests, err := c.Member.TestNotifications(c.Request().Context(), c.Caller(), c.ReadForm("test").Text("recipient"))
 	if err != nil {
 		return err
 	}

@@ -112,7 +112,7 @@ func saveRecipient(c *base.Call) error {
 	}
 
 	approvals := f.Text("approvals") != ""
-	_, err = c.Member.Outbound.SetRecipient(c.Request().Context(), c.Actor, name, outbound.RecipientSettings{Kind: f.Text("kind"), To: f.Values["to"],
+	_, err = c.Member.Outbound.SetRecipient(c.Request().Context(), c.Caller(), name, outbound.RecipientSettings{Kind: f.Text("kind"), To: f.Values["to"],
 		From: f.Text("from"), SMTP: f.Text("smtp"), URL: f.Secret("url"), BearerSecret: f.Secret("bearer_secret"), SigningSecret: f.Secret("signing_secret"),
 		User: f.Text("user"), Password: f.Secret("password"), TLS: f.Text("tls"), Issuers: f.Text("issuers"), Severity: f.Text("severity"),
 		Approvals: &approvals, KeyLabels: f.Text("key_labels") != "", Version: version, KeepSecrets: true})
@@ -139,7 +139,7 @@ func removeRecipientPage(c *base.Call, r fsm.Recipient) error {
 func removeRecipient(c *base.Call) error {
 	r, err := findRecipient(c)
 	if err == nil {
-		err = c.Member.Outbound.RemoveRecipient(c.Request().Context(), c.Actor, r.Name)
+		err = c.Member.Outbound.RemoveRecipient(c.Request().Context(), c.Caller(), r.Name)
 	}
 	if err != nil {
 		return err

@@ -149,7 +149,7 @@ func exportAudit(c *base.Call) error {
 		sent.Status = http.StatusBadRequest
 		return c.ShowAgain(sent, "", err, showAuditExport)
 	}
-	return auditlog.Export(c, c.Console.Log, c.Member, c.Actor, f.Since, f.Until)
+	return auditlog.Export(c, c.Console.Log, c.Member, c.Caller(), f.Since, f.Until)
 }
 
 // NewAuditView returns the entries that match a filter and have sequence numbers below before (0: from the newest).

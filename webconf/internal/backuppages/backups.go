@@ -102,7 +102,7 @@ func BackupsPageOf(s *situation.Situation, people *fsm.Restorers, choice base.No
 
 func createBackup(c *base.Call) error {
 	c.ExtendDeadline(base.UploadTime)
-	m, err := c.Member.Backups.Run(c.Request().Context(), c.Actor)
+	m, err := c.Member.Backups.Run(c.Request().Context(), c.Caller())
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func planBackups(c *base.Call) error {
 	if !f.OK() {
 		return showBackups(c, f)
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetBackupPlan{Every: every, At: at}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetBackupPlan{Every: every, At: at}, c.Caller()); err != nil {
 		return c.ShowAgain(f, "every", err, showBackups)
 	}
 	return c.Done("/backups", "The schedule has been changed.")
@@ -166,8 +166,8 @@ func newRecoveryCode(c *base.Call) error {
 	replace := f.Text("replace") != ""
 	if replace {
 		ctx := c.Request().Context()
-		change.ShowSteps(ctx, c.Glance().BackupChange())
-		if err := c.Member.Backups.ReviewNewCode(ctx, c.Actor); err != nil {
+		change.ShowSteps(c.Caller(), c.Glance().BackupChange())
+		if err := c.Member.Backups.ReviewNewCode(ctx, c.Caller()); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func newRecoveryCode(c *base.Call) error {
 func confirmRecoveryCode(c *base.Call) error {
 	f := c.ReadForm("code", "code")
 	before := c.Member.State().Backup.Code.Digest()
-	if err := c.Member.Backups.ConfirmCode(c.Request().Context(), c.Actor, f.Code("code")); err != nil {
+	if err := c.Member.Backups.ConfirmCode(c.Request().Context(), c.Caller(), f.Code("code")); err != nil {
 		return c.ShowAgain(f, "code", err, showRecoveryCode)
 	}
 	next := paths.Backups
@@ -269,7 +269,7 @@ func enableClosed(c *base.Call, chosen []string) error {
 	for _, name := range chosen {
 		a := s.Accounts[name]
 		cmd := &fsm.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); errors.Is(err, fsm.NeedsApproval) {
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Caller()); errors.Is(err, fsm.NeedsApproval) {
 			waits = err // continue, so that approval is requested for all
 		} else if err != nil {
 			return err

@@ -33,7 +33,7 @@ func carryBackup(c *base.Call) error {
 		return showDrillResult(c, f)
 	}
 
-	if err := c.Member.Backups.Carry(c.Request().Context(), c.Actor, f.Text("sha256"), f.Text("file"), f.Text("place")); err != nil {
+	if err := c.Member.Backups.Carry(c.Request().Context(), c.Caller(), f.Text("sha256"), f.Text("file"), f.Text("place")); err != nil {
 		return c.ShowAgain(f, "place", err, showDrillResult)
 	}
 	return c.Done(carriedPath, "The place is recorded. Print the recovery sheet again.")
@@ -41,7 +41,7 @@ func carryBackup(c *base.Call) error {
 
 func forgetCarried(c *base.Call) error {
 	f := c.ReadForm("forget")
-	if err := c.Member.Backups.ForgetCarried(c.Request().Context(), c.Actor, c.Param("sha256"), f.Text("place")); err != nil {
+	if err := c.Member.Backups.ForgetCarried(c.Request().Context(), c.Caller(), c.Param("sha256"), f.Text("place")); err != nil {
 		return err
 	}
 	return c.Done(carriedPath, "The place is removed. Print the recovery sheet again.")

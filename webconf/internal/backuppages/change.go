@@ -54,7 +54,7 @@ func submitChange(c *base.Call) error {
 // answered. Otherwise it wipes them.
 func continueChange(c *base.Call, f *base.Form, codes change.Codes) error {
 	c.ExtendDeadline(base.UploadTime)
-	cards, err := change.Continue(c.Request().Context(), c.Member.State(), c.Member.Domains, c.Member.Backups, c.Actor, codes)
+	cards, err := change.Continue(c.Request().Context(), c.Member.State(), c.Member.Domains, c.Member.Backups, c.Caller(), codes)
 	if cards != nil {
 		c.Console.HeldCodes.Put(cards.ID, codes)
 		return c.SeeOther(changeCardsPath + cards.ID)

@@ -82,7 +82,7 @@ func DestinationViews(s *fsm.State, fixed []outbound.Fixed, rows []situation.Bac
 func testDestination(c *base.Call) error {
 	target := c.ReadForm("test").Text("target")
 	c.ExtendDeadline(base.UploadTime)
-	trials, err := c.Member.Backups.Test(c.Request().Context(), c.Actor, target)
+	trials, err := c.Member.Backups.Test(c.Request().Context(), c.Caller(), target)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func TrialsPage(trials []backups.Trial) base.Page {
 // checkDestination answers a test with one sentence, so that the results of all nodes fit on a page.
 func checkDestination(c *base.Call) error {
 	c.ExtendDeadline(base.UploadTime)
-	trials, err := c.Member.Backups.Test(c.Request().Context(), c.Actor, c.Param("name"))
+	trials, err := c.Member.Backups.Test(c.Request().Context(), c.Caller(), c.Param("name"))
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func saveDestination(c *base.Call) error {
 		return err
 	}
 
-	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Actor, name, outbound.DestinationSettings{Address: f.Text("address"),
+	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Caller(), name, outbound.DestinationSettings{Address: f.Text("address"),
 		Region: f.Text("region"), AccessKeyID: f.Secret("access_key_id"), SecretAccessKey: f.Secret("secret_access_key"), Issuers: f.Text("issuers"),
 		HostKey: f.Text("host_key"), Version: version, KeepSecrets: f.Text("new_key") == ""})
 	if current, exists := c.Member.State().Destinations[name]; exists && f.Outdated(err) {
@@ -204,7 +204,7 @@ func removeDestinationPage(c *base.Call, d fsm.Destination) error {
 func removeDestination(c *base.Call, d fsm.Destination) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(removeDestinationDialog(d.Name).Page(f)) }
 	return c.ConfirmByName("remove", d.Name, "To remove the destination, type its name: %s.", show, func(*base.Form) error {
-		if err := c.Member.Outbound.RemoveDestination(c.Request().Context(), c.Actor, d.Name); err != nil {
+		if err := c.Member.Outbound.RemoveDestination(c.Request().Context(), c.Caller(), d.Name); err != nil {
 			return err
 		}
 		return c.Done(paths.Destinations, "The destination "+d.Name+" is removed. Its files stay.")

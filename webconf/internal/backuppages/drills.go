@@ -81,7 +81,7 @@ func DrillPageOf(v DrillView, f *base.Form) base.Page {
 }
 
 func startDrill(c *base.Call) error {
-	job, waits, refused := httpserve.StartDrill(c, c.Member, c.Actor)
+	job, waits, refused := httpserve.StartDrill(c, c.Member, c.Caller())
 	if refused == nil && waits != nil {
 		return c.SeeOther(DrillCardsPath + url.PathEscape(waits.ID))
 	}
@@ -129,7 +129,7 @@ func submitDrillCard(c *base.Call) error {
 		return cardprompt.BackupRequest(c.Member.Restores.WaitingDrill(c.Actor, c.Param("id")))
 	}
 	return cardprompt.Handle(c, asked, showDrillCards, func(answer []byte) error {
-		r, err := c.Member.Restores.GiveDrillCard(c.Request().Context(), c.Actor, c.Param("id"), answer)
+		r, err := c.Member.Restores.GiveDrillCard(c.Request().Context(), c.Caller(), c.Param("id"), answer)
 		switch {
 		case err != nil:
 			return err

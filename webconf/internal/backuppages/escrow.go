@@ -89,7 +89,7 @@ func (v EscrowView) DefaultChoices() []base.Choice {
 func escrowKey(c *base.Call) error {
 	f := c.ReadForm("escrow")
 	slot, fp := c.KeyInPath()
-	if err := c.Member.Escrow.Take(c.Request().Context(), c.Actor, slot, fp); err != nil {
+	if err := c.Member.Escrow.Take(c.Request().Context(), c.Caller(), slot, fp); err != nil {
 		return c.ShowAgain(f, "", err, keypages.ShowKey)
 	}
 	if keypages.WarnOfEscrow(c, fp) {
@@ -131,7 +131,7 @@ func createMaster(c *base.Call) error {
 	f := c.ReadForm("master")
 	c.ExtendDeadline(base.CreateTime)
 	n := escrow.NewMaster{Slot: f.Text("slot"), Label: f.Text("label"), Active: f.Text("active") != ""}
-	if _, err := c.Member.Escrow.CreateMaster(context.WithoutCancel(c.Request().Context()), c.Actor, n); err != nil {
+	if _, err := c.Member.Escrow.CreateMaster(context.WithoutCancel(c.Request().Context()), c.Caller(), n); err != nil {
 		return c.ShowAgain(f, "label", err, showEscrow)
 	}
 	return c.Done(paths.Escrow, "The master escrow key "+n.Label+" has been created. Make sure that it is on several nodes and in your backups.")
@@ -139,7 +139,7 @@ func createMaster(c *base.Call) error {
 
 func activateMaster(c *base.Call) error {
 	f := c.ReadForm("use")
-	if err := c.Member.Escrow.Activate(c.Request().Context(), c.Actor, f.Text("key")); err != nil {
+	if err := c.Member.Escrow.Activate(c.Request().Context(), c.Caller(), f.Text("key")); err != nil {
 		return err
 	}
 	return c.Done(paths.Escrow, "New keys use this master escrow key. Keys that were in escrow before keep theirs.")
@@ -147,7 +147,7 @@ func activateMaster(c *base.Call) error {
 
 func removeMaster(c *base.Call) error {
 	f := c.ReadForm("use")
-	if err := c.Member.Escrow.RemoveMaster(c.Request().Context(), c.Actor, f.Text("key")); err != nil {
+	if err := c.Member.Escrow.RemoveMaster(c.Request().Context(), c.Caller(), f.Text("key")); err != nil {
 		return err
 	}
 	return c.Done(paths.Escrow, "The key is no longer a master escrow key. It stays on its tokens until you destroy it.")
@@ -155,7 +155,7 @@ func removeMaster(c *base.Call) error {
 
 func chooseEscrowSlot(c *base.Call) error {
 	f := c.ReadForm("default")
-	if err := c.Member.Escrow.UseSlot(c.Request().Context(), c.Actor, f.Text("slot")); err != nil {
+	if err := c.Member.Escrow.UseSlot(c.Request().Context(), c.Caller(), f.Text("slot")); err != nil {
 		return c.ShowAgain(f, "slot", err, showEscrow)
 	}
 	return c.Done(paths.Escrow, "The default escrow slot is "+f.Text("slot")+".")
@@ -207,7 +207,7 @@ func NewEscrowedPage(v EscrowedView, f *base.Form) base.Page {
 func recoverKey(c *base.Call) error {
 	f := c.ReadForm("recover")
 	before := c.Member.State()
-	job, err := c.Member.Escrow.Recover(c.Request().Context(), c.Actor, escrow.Recovery{Key: c.Param("fingerprint"), Slot: f.Text("slot")})
+	job, err := c.Member.Escrow.Recover(c.Request().Context(), c.Caller(), escrow.Recovery{Key: c.Param("fingerprint"), Slot: f.Text("slot")})
 	if err != nil {
 		return c.ShowAgain(f, "slot", err, showEscrowed)
 	}
@@ -222,7 +222,7 @@ func dropEscrowedKey(c *base.Call) error {
 	fp := c.Param("fingerprint")
 	label := c.Member.State().Escrow.Keys[fp].Label
 	return c.ConfirmByName("drop", label, "Enter %s to confirm.", showEscrowed, func(*base.Form) error {
-		if err := c.Member.Escrow.Drop(c.Request().Context(), c.Actor, fp); err != nil {
+		if err := c.Member.Escrow.Drop(c.Request().Context(), c.Caller(), fp); err != nil {
 			return err
 		}
 		return c.Done(paths.Escrow, fmt.Sprintf("The key %s is no longer in escrow.", label))

@@ -156,7 +156,7 @@ func dismissItem(c *base.Call) error {
 	if !f.OK() {
 		return showChecklist(c, f)
 	}
-	if err := c.Member.Restores.Dismiss(c.Request().Context(), c.Actor, d); err != nil {
+	if err := c.Member.Restores.Dismiss(c.Request().Context(), c.Caller(), d); err != nil {
 		return c.ShowAgain(f, "reason", err, showChecklist)
 	}
 	return c.Done(paths.Checklist, "Your decision is recorded in the audit log.")

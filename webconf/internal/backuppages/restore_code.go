@@ -46,7 +46,7 @@ func showRestoreCode(c *base.Call, failed error) error {
 }
 
 func restoreCode(c *base.Call) error {
-	v, err := httpserve.RestoreCode(c, c.Member, c.Actor)
+	v, err := httpserve.RestoreCode(c, c.Member, c.Caller())
 	if err != nil {
 		httpserve.DrainBody(c)
 		return showRestoreCode(c, err)

@@ -68,7 +68,7 @@ func showRestoreKeys(c *base.Call, v OpenedView, f *base.Form) error {
 
 // openBackupKeys reads a backup and the recovery code from a form, and redirects to the contents of the backup.
 func openBackupKeys(c *base.Call) error {
-	r, err := httpserve.OpenBackup(c, c.Member, c.Actor)
+	r, err := httpserve.OpenBackup(c, c.Member, c.Caller())
 	if err == nil {
 		return c.SeeOther(base.RestoreKeysPath + "/" + r.ID)
 	}
@@ -110,7 +110,7 @@ func restoreBackupKeys(c *base.Call) error {
 	}
 
 	c.ExtendDeadline(base.UploadTime)
-	jobs, err := c.Member.Restores.Restore(c.Request().Context(), c.Actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"],
+	jobs, err := c.Member.Restores.Restore(c.Request().Context(), c.Caller(), restore.Choice{ID: c.Param("id"), Keys: f.Values["key"],
 		Destroyed: f.Text("destroyed") != "", Foreign: f.Text("other_cluster") != ""})
 	switch {
 	case err == nil && len(jobs) == 1:

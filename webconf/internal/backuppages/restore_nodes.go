@@ -95,7 +95,7 @@ func inviteLostNodes(c *base.Call) error {
 		Links:    []base.Crumb{{Text: "Back to the restore", Path: base.RestoreFlowPath}}}
 	var waits error
 	for i, name := range names {
-		made, err := c.Member.Invite(c.Request().Context(), c.Actor, name, time.Hour)
+		made, err := c.Member.Invite(c.Request().Context(), c.Caller(), name, time.Hour)
 		if err != nil && httperr.Approval(err) == "" {
 			return err
 		}

@@ -33,12 +33,16 @@ type Call struct {
 	needs     fsm.Permission              // of the route
 	addsKey   bool                        // see Route.AddsLoginKey
 	Review    forward.Reviewing
+	asked     fsm.Caller // the accepted loss and the review of a form, without the actor: see Caller
 
 	OnNode    string            // the other node whose answer is shown
 	Via       *forward.Incoming // if the person is logged in on another node; there is no session then
 	Answer    *forward.Answer   // if it is collected, and not written to a browser
 	Collected Page              // the page in Answer
 }
+
+// Caller returns the actor with what the request asks for.
+func (c *Call) Caller() fsm.Caller { return c.asked.As(c.Actor) }
 
 const callKey = "keyferry call"
 

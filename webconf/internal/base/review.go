@@ -59,7 +59,7 @@ func (c *Call) resumeReviewed() error {
 		maps.Copy(r.Form, p.Values)
 	}
 
-	c.SetRequest(r.WithContext(fsm.AcceptLoss(r.Context(), r.PostForm.Get(api.LossParam))))
+	c.asked = c.asked.AcceptLoss(r.PostForm.Get(api.LossParam))
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (r Route) handleReviewed(c *Call) error {
 
 	gate := review.Gate{Node: c.Member.Name(), Others: c.Review.Nodes, Peers: c.Member.Peers, Log: c.Member, Further: c.Review.Further,
 		Seen: cmp.Or(c.Review.Seen, c.Console.Reviews.prepared(c.Actor.Name))}
-	c.SetRequest(c.Request().WithContext(gate.Guard(c.Request().Context())))
+	c.asked = gate.Guard(c.asked)
 	return r.Handle(c)
 }
 

@@ -141,5 +141,5 @@ func Throttled(handle func(*Call) error) func(*Call) error {
 
 // FileOf returns a handler that sends the file of an operation of the API.
 func FileOf[Q any](op api.Op[Q, api.File]) func(*Call) error {
-	return func(c *Call) error { return c.Console.API.ServeFile(c.Context, c.Member, c.Actor, op.Operation) }
+	return func(c *Call) error { return c.Console.API.ServeFile(c.Context, c.Member, c.Caller(), op.Operation) }
 }

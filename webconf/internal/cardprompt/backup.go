@@ -33,7 +33,7 @@ func ForBackup(c *base.Call, r restore.Opened, path string, f *base.Form) *Promp
 func GiveToBackup(c *base.Call, id, path string, show func(*base.Call, *base.Form) error, enough func() error) error {
 	asked := func() (card.Asked, error) { return BackupRequest(c.Member.Restores.Opened(c.Actor, id)) }
 	return Handle(c, asked, show, func(answer []byte) error {
-		r, err := c.Member.Restores.GiveCard(c.Request().Context(), c.Actor, id, answer)
+		r, err := c.Member.Restores.GiveCard(c.Request().Context(), c.Caller(), id, answer)
 		if err != nil {
 			return err
 		}

@@ -162,7 +162,7 @@ func cardAnswer(c *base.Call, f *base.Form, asked func() (card.Asked, error)) ([
 		return nil, nil
 	}
 
-	answer, err := c.Member.Cards.Answer(c.Request().Context(), c.Actor, a, point, f.Code("pin"))
+	answer, err := c.Member.Cards.Answer(c.Request().Context(), c.Caller(), a, point, f.Code("pin"))
 	if err != nil {
 		return nil, f.Blame(PINField(f), err)
 	}

@@ -120,7 +120,7 @@ func changeCRL(c *base.Call) error {
 		said = "The settings were saved."
 	}
 
-	if err := c.Member.CRLs.Change(c.Request().Context(), c.Actor, slot, fp, change); err != nil {
+	if err := c.Member.CRLs.Change(c.Request().Context(), c.Caller(), slot, fp, change); err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showCRL)
 	}
 	return crlDone(c, said)
@@ -151,7 +151,7 @@ func signCRLPage(c *base.Call) error {
 func signCRL(c *base.Call) error {
 	f := c.ReadForm("sign")
 	slot, fp := c.KeyInPath()
-	plan, err := c.Member.CRLs.Sign(c.Request().Context(), c.Actor, slot, fp, f.Text("planned"))
+	plan, err := c.Member.CRLs.Sign(c.Request().Context(), c.Caller(), slot, fp, f.Text("planned"))
 	if err != nil {
 		return c.ShowAgain(f, "", err, showCRL)
 	}

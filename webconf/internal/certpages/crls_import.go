@@ -25,7 +25,7 @@ func importCRL(c *base.Call) error {
 	if f.Values.Has("preview") {
 		return previewCRLImport(c, f, file)
 	}
-	review, err := c.Member.CRLs.ImportAll(c.Request().Context(), c.Actor, slot, fp, issuing.Importing{File: file, OtherName: f.Values.Has("other_name")})
+	review, err := c.Member.CRLs.ImportAll(c.Request().Context(), c.Caller(), slot, fp, issuing.Importing{File: file, OtherName: f.Values.Has("other_name")})
 	if err != nil {
 		return c.ShowAgain(f, "file", err, showCRL)
 	}
@@ -54,7 +54,7 @@ func confirmCRL(c *base.Call) error {
 		return showCRL(c, f)
 	}
 	slot, fp := c.KeyInPath()
-	if err := c.Member.CRLs.Confirm(c.Request().Context(), c.Actor, slot, fp); err != nil {
+	if err := c.Member.CRLs.Confirm(c.Request().Context(), c.Caller(), slot, fp); err != nil {
 		return c.ShowAgain(f, "", err, showCRL)
 	}
 	return crlDone(c, "The key can sign CRLs again.")

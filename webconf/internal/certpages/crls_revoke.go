@@ -115,9 +115,9 @@ func revokeCertificate(c *base.Call) error {
 	case f.Text("reviewed") == "": // the form has this field, and a script without it has always got a page and no revocation
 		return showRevoke(c, f, v)
 	case f.Text("sign") != "":
-		_, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Actor, v.Slot, v.Fingerprint, r)
+		_, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Caller(), v.Slot, v.Fingerprint, r)
 	default:
-		_, err = c.Member.CRLs.Revoke(ctx, c.Actor, v.Slot, v.Fingerprint, r.Revoking)
+		_, err = c.Member.CRLs.Revoke(ctx, c.Caller(), v.Slot, v.Fingerprint, r.Revoking)
 	}
 
 	if err != nil {

@@ -26,7 +26,7 @@ func importCertificate(c *base.Call) error {
 	}
 
 	slot, fp := c.KeyInPath()
-	err := c.Member.Issuing.ImportWith(c.Request().Context(), c.Actor, slot, fp, content, consentOf(f))
+	err := c.Member.Issuing.ImportWith(c.Request().Context(), c.Caller(), slot, fp, content, consentOf(f))
 	if err != nil {
 		return showRefusedImport(c, f, "file", err)
 	}
@@ -42,7 +42,7 @@ func importCertificate(c *base.Call) error {
 func revertCertificate(c *base.Call) error {
 	f := c.ReadForm("put-back")
 	slot, fp := c.KeyInPath()
-	err := c.Member.Issuing.PutBack(c.Request().Context(), c.Actor, slot, fp, f.Text("sha256"), consentOf(f))
+	err := c.Member.Issuing.PutBack(c.Request().Context(), c.Caller(), slot, fp, f.Text("sha256"), consentOf(f))
 	if err != nil {
 		return showRefusedImport(c, f, "", err)
 	}
@@ -52,7 +52,7 @@ func revertCertificate(c *base.Call) error {
 func confirmCertificateLoss(c *base.Call) error {
 	f := c.ReadForm("loss")
 	slot, fp := c.KeyInPath()
-	if _, err := c.Member.Keys.ConfirmCertificateLoss(c.Request().Context(), c.Actor, slot, []string{fp}, f.Text("reason")); err != nil {
+	if _, err := c.Member.Keys.ConfirmCertificateLoss(c.Request().Context(), c.Caller(), slot, []string{fp}, f.Text("reason")); err != nil {
 		return c.ShowAgain(f, "reason", err, showCertify)
 	}
 	return c.Done(paths.Key(slot, fp), "The loss of the certificate is confirmed.")
@@ -70,7 +70,7 @@ func storedWithKey(c *base.Call, slot string) string {
 func writeCertificate(c *base.Call) error {
 	f := c.ReadForm("write", "management_key")
 	slot, fp := c.KeyInPath()
-	if err := c.Member.Issuing.WriteCertificate(c.Request().Context(), c.Actor, slot, fp, f.Secret("management_key")); err != nil {
+	if err := c.Member.Issuing.WriteCertificate(c.Request().Context(), c.Caller(), slot, fp, f.Secret("management_key")); err != nil {
 		return c.ShowAgain(f, issuing.Field(err), err, showCertify)
 	}
 	return c.Done(paths.Certificate(slot, fp), "The certificate was written to the YubiKey.")

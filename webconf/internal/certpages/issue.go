@@ -166,7 +166,7 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 	if f.Values.Has("change") {
 		return showCertify(c, f)
 	} else if f.Text("signer") == byOthers {
-		if _, err = c.Member.Issuing.Request(c.Request().Context(), c.Actor, slot, fp, contentOf(f)); err == nil {
+		if _, err = c.Member.Issuing.Request(c.Request().Context(), c.Caller(), slot, fp, contentOf(f)); err == nil {
 			if warning := certs.CountryWarning(contentOf(f).Country); warning != "" {
 				c.Warn(warning)
 			}
@@ -190,7 +190,7 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 
 func previewCertificate(c *base.Call) error {
 	return withCertifyRequest(c, func(f *base.Form, slot, fp string, o issuing.Order) error {
-		plan, err := c.Member.Issuing.Preview(c.Request().Context(), c.Actor, slot, fp, o)
+		plan, err := c.Member.Issuing.Preview(c.Request().Context(), c.Caller(), slot, fp, o)
 		if err != nil {
 			return err
 		}
@@ -204,7 +204,7 @@ func previewCertificate(c *base.Call) error {
 
 func certifyKey(c *base.Call) error {
 	return withCertifyRequest(c, func(_ *base.Form, slot, fp string, o issuing.Order) error {
-		plan, err := c.Member.Issuing.Certify(c.Request().Context(), c.Actor, slot, fp, o)
+		plan, err := c.Member.Issuing.Certify(c.Request().Context(), c.Caller(), slot, fp, o)
 		if err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func certifyKey(c *base.Call) error {
 func downloadRequest(c *base.Call) error {
 	w := contentOf(c.ReadForm("certify"))
 	slot, fp := c.KeyInPath()
-	der, err := c.Member.Issuing.Request(c.Request().Context(), c.Actor, slot, fp, w)
+	der, err := c.Member.Issuing.Request(c.Request().Context(), c.Caller(), slot, fp, w)
 	if err != nil {
 		return err
 	}

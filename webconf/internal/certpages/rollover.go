@@ -32,7 +32,7 @@ func isLink(st issuing.Status, signed issuing.Signed) bool {
 func previewLink(c *base.Call) error {
 	f := c.ReadForm("link")
 	slot, fp := c.KeyInPath()
-	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Actor, slot, fp, issuing.Signing{Link: f.Text("link")})
+	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Caller(), slot, fp, issuing.Signing{Link: f.Text("link")})
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func previewLink(c *base.Call) error {
 func signLink(c *base.Call) error {
 	f := c.ReadForm("link")
 	slot, fp := c.KeyInPath()
-	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Actor, slot, fp, issuing.Signing{Link: f.Text("link"), Planned: f.Text("planned")})
+	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Caller(), slot, fp, issuing.Signing{Link: f.Text("link"), Planned: f.Text("planned")})
 	if err != nil {
 		return err
 	}

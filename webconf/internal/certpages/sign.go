@@ -134,7 +134,7 @@ func previewSigning(c *base.Call) error {
 	}
 
 	slot, fp := c.KeyInPath()
-	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Actor, slot, fp, signingOf(f, asked))
+	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Caller(), slot, fp, signingOf(f, asked))
 	if err != nil {
 		return signAgain(c, asked, f, err)
 	}
@@ -166,7 +166,7 @@ func signRequest(c *base.Call) error {
 	}
 
 	slot, fp := c.KeyInPath()
-	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Actor, slot, fp, signingOf(f, asked))
+	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Caller(), slot, fp, signingOf(f, asked))
 	if err != nil {
 		return signAgain(c, asked, f, err)
 	}

@@ -194,7 +194,7 @@ func changeApplication(c *base.Call, old fsm.App) error {
 
 func putApplication(c *base.Call, a fsm.App, old *fsm.App, f *base.Form, replaces *uint64) error {
 	if f.OK() {
-		err := c.Member.Apps.Put(c.Request().Context(), c.Actor, a, replaces)
+		err := c.Member.Apps.Put(c.Request().Context(), c.Caller(), a, replaces)
 		if err == nil {
 			if old != nil {
 				warnOfCodes(c, *old, a)
@@ -242,7 +242,7 @@ func removeApplicationPage(c *base.Call, a fsm.App) error {
 func removeApplication(c *base.Call, a fsm.App) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(RemoveApplicationDialog(a).Page(f)) }
 	return c.ConfirmByName("remove", a.Name, "To remove the application, type its name: %s.", show, func(*base.Form) error {
-		if err := c.Member.Apps.Remove(c.Request().Context(), c.Actor, a.Name); err != nil {
+		if err := c.Member.Apps.Remove(c.Request().Context(), c.Caller(), a.Name); err != nil {
 			return err
 		}
 		warnOfCodes(c, a, fsm.App{})
@@ -260,7 +260,7 @@ func restartApplication(c *base.Call, a fsm.App) error {
 		return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showApplication(c, a, f) })
 	}
 	c.ExtendDeadline(httpserve.RestartTimeout)
-	r, err := c.Member.Apps.Restart(c.Request().Context(), c.Actor, a.Name)
+	r, err := c.Member.Apps.Restart(c.Request().Context(), c.Caller(), a.Name)
 	if now, ok := c.Member.State().Apps[a.Name]; ok {
 		a = now // with what came of it
 	}

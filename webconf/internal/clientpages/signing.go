@@ -286,7 +286,7 @@ func revokeClientPage(c *base.Call, client fsm.SigningClient) error {
 func revokeSigningClient(c *base.Call) error {
 	f := c.ReadForm("revoke")
 	name := f.Text("name")
-	if err := c.Member.Signing.Revoke(c.Request().Context(), c.Actor, name); err != nil {
+	if err := c.Member.Signing.Revoke(c.Request().Context(), c.Caller(), name); err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
 	}
 	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been revoked on all nodes.", name))

@@ -68,7 +68,7 @@ func openSigningClient(c *base.Call) error {
 		return showOpenClient(c, f)
 	}
 
-	if err := c.Member.Signing.Open(c.Request().Context(), c.Actor, name, seconds, f.Text("reason")); err != nil {
+	if err := c.Member.Signing.Open(c.Request().Context(), c.Caller(), name, seconds, f.Text("reason")); err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showOpenClient)
 	}
 	return c.Done(paths.SigningClient(name), fmt.Sprintf("The client %s has been opened.", name))
@@ -78,7 +78,7 @@ func openSigningClient(c *base.Call) error {
 func resumeSigningClient(c *base.Call) error {
 	f := c.ReadForm("resume")
 	name := f.Text("name")
-	if err := c.Member.Signing.Resume(c.Request().Context(), c.Actor, name); err != nil {
+	if err := c.Member.Signing.Resume(c.Request().Context(), c.Caller(), name); err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
 	}
 	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been opened.", name))
@@ -86,7 +86,7 @@ func resumeSigningClient(c *base.Call) error {
 
 func closeSigningClient(c *base.Call, client fsm.SigningClient) error {
 	f := c.ReadForm("close")
-	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Actor, client.Name, f.Text("reason"))
+	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Caller(), client.Name, f.Text("reason"))
 	if err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
 	}

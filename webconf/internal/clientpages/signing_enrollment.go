@@ -88,7 +88,7 @@ func showNewCode(c *base.Call, f *base.Form) error {
 
 func createClientCode(c *base.Call) error {
 	f := c.ReadForm("code")
-	made, err := c.Member.Signing.NewCode(c.Request().Context(), c.Actor, c.Param("name"))
+	made, err := c.Member.Signing.NewCode(c.Request().Context(), c.Caller(), c.Param("name"))
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "", err, showNewCode)
 	}

@@ -269,7 +269,7 @@ func addSigningClient(c *base.Call) error {
 		return show(c, f)
 	}
 
-	made, err := c.Member.Signing.Add(c.Request().Context(), c.Actor, n)
+	made, err := c.Member.Signing.Add(c.Request().Context(), c.Caller(), n)
 	shows := err == nil || httperr.Approval(err) != "" // a secret can be shown only once
 	switch {
 	case made.Token != "" && shows:
@@ -320,7 +320,7 @@ func changeSigningClient(c *base.Call) error {
 		return show(c, f)
 	}
 
-	err = c.Member.Signing.Change(c.Request().Context(), c.Actor, client.Name,
+	err = c.Member.Signing.Change(c.Request().Context(), c.Caller(), client.Name,
 		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
 			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Record: readRecord(f), Owner: new(f.Text("owner")), Version: version})
 	switch {

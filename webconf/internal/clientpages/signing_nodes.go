@@ -44,7 +44,7 @@ func addOnNodes(c *base.Call, f *base.Form) error {
 		return showConnect(c, f)
 	}
 
-	made, err := c.Member.Signing.Add(c.Request().Context(), c.Actor, n)
+	made, err := c.Member.Signing.Add(c.Request().Context(), c.Caller(), n)
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showConnect)
 	}

@@ -87,7 +87,7 @@ func (v HSMView) TokenPath(h hsms.HSM, t hsms.Token) string {
 func reloadModule(c *base.Call) error {
 	f := c.ReadForm("reload")
 	module := f.Text("module")
-	if err := c.Member.Reload(c.Request().Context(), c.Actor, module); err != nil {
+	if err := c.Member.Reload(c.Request().Context(), c.Caller(), module); err != nil {
 		return err
 	}
 	return c.Done("/hsm", fmt.Sprintf("Module %s has been restarted. Its current tokens are listed below.", module))

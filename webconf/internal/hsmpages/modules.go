@@ -73,7 +73,7 @@ func registerModule(c *base.Call) error {
 	}
 
 	c.ExtendDeadline(httpserve.ModuleTimeout)
-	m, err := c.Member.Modules.Register(c.Request().Context(), c.Actor, q)
+	m, err := c.Member.Modules.Register(c.Request().Context(), c.Caller(), q)
 	if err != nil {
 		return c.ShowAgain(f, "nickname", err, showNewModule)
 	}
@@ -131,7 +131,7 @@ func changeModule(c *base.Call) error {
 	}
 
 	c.ExtendDeadline(httpserve.ModuleTimeout)
-	m, err := c.Member.Modules.Change(c.Request().Context(), c.Actor, c.Param("module"), q)
+	m, err := c.Member.Modules.Change(c.Request().Context(), c.Caller(), c.Param("module"), q)
 	if err != nil {
 		return c.ShowAgain(f, "nickname", err, showModule)
 	}
@@ -141,7 +141,7 @@ func changeModule(c *base.Call) error {
 func removeModule(c *base.Call) error {
 	f := c.ReadForm("remove")
 	name := c.Param("module")
-	if err := c.Member.Modules.Remove(c.Request().Context(), c.Actor, name); err != nil {
+	if err := c.Member.Modules.Remove(c.Request().Context(), c.Caller(), name); err != nil {
 		return c.ShowAgain(f, "", err, showModule)
 	}
 	return c.Done("/hsm/modules", fmt.Sprintf("Module %s has been removed. The library is still installed.", name))

@@ -74,14 +74,14 @@ func restoreAbsentKey(c *base.Call) error {
 	}
 	defer file.Close()
 
-	open, err := c.Member.Restores.Open(ctx, c.Actor, file, size, f.Code("code"), nil, k.Slot)
+	open, err := c.Member.Restores.Open(ctx, c.Caller(), file, size, f.Code("code"), nil, k.Slot)
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
 		return c.ShowAgain(f, "code", err, ShowKey)
 	}
 
 	choice := restore.Choice{ID: open.ID, Keys: []string{k.Key.Fingerprint}, Destroyed: k.Destruction != nil}
 	if err == nil {
-		_, err = c.Member.Restores.Preview(c.Actor, choice)
+		_, err = c.Member.Restores.Preview(c.Caller(), choice)
 	}
 	if err != nil {
 		return c.ShowAgain(f, "", err, ShowKey)
@@ -90,7 +90,7 @@ func restoreAbsentKey(c *base.Call) error {
 		return c.SeeOther(base.RestoreKeysPath + "/" + open.ID)
 	}
 
-	jobs, err := c.Member.Restores.Restore(ctx, c.Actor, choice)
+	jobs, err := c.Member.Restores.Restore(ctx, c.Caller(), choice)
 	switch {
 	case httperr.Approval(err) != "":
 		return c.Done(base.RestoreKeysPath+"/"+open.ID, words.Sentence(err.Error()))
@@ -112,7 +112,7 @@ func confirmKeyLoss(c *base.Call) error {
 			f.Fail("reason", "Enter a reason for the audit log.")
 			return ShowKey(c, f)
 		}
-		if _, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Actor, k.Slot, []string{k.Key.Fingerprint}, f.Text("reason")); err != nil {
+		if _, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Caller(), k.Slot, []string{k.Key.Fingerprint}, f.Text("reason")); err != nil {
 			return err
 		}
 		return c.Done(paths.DestroyedKeys, fmt.Sprintf("The loss of the key %s is confirmed.", k.Name()))
@@ -122,7 +122,7 @@ func confirmKeyLoss(c *base.Call) error {
 func withdrawDestruction(c *base.Call) error {
 	c.ReadForm("withdraw")
 	slot, fp := c.KeyInPath()
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.WithdrawDestruction{Slot: slot, Key: fp}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.WithdrawDestruction{Slot: slot, Key: fp}, c.Caller()); err != nil {
 		return err
 	}
 	return c.Done(paths.Key(slot, fp), "The order to destroy the key is withdrawn.")
@@ -168,7 +168,7 @@ func confirmLosses(c *base.Call) error {
 	}
 
 	slot := slices.Collect(maps.Keys(bySlot))[0]
-	lost, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Actor, slot, bySlot[slot], f.Text("reason"))
+	lost, err := c.Member.Keys.ConfirmLoss(c.Request().Context(), c.Caller(), slot, bySlot[slot], f.Text("reason"))
 	if err != nil {
 		return c.ShowAgain(f, "", err, showVanished)
 	}

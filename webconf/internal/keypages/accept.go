@@ -20,7 +20,7 @@ func acceptKey(c *base.Call, d coverage.KeyDetails) error {
 		f.Fail("reason", "Enter a reason, so that others can later see why the key stays there.")
 		return ShowKey(c, f)
 	}
-	if err := c.Member.Keys.Accept(c.Request().Context(), c.Actor, d.Slot, d.Key.Fingerprint, f.Text("reason")); err != nil {
+	if err := c.Member.Keys.Accept(c.Request().Context(), c.Caller(), d.Slot, d.Key.Fingerprint, f.Text("reason")); err != nil {
 		return c.ShowAgain(f, "reason", err, ShowKey)
 	}
 	return c.Done(paths.Key(d.Slot, d.Key.Fingerprint), fmt.Sprintf("Accepted: the key %s stays on %s.", situation.KeyName(d.Key), words.And(d.Holders)))
@@ -28,7 +28,7 @@ func acceptKey(c *base.Call, d coverage.KeyDetails) error {
 
 func reportKeyAgain(c *base.Call) error {
 	slot, fp := c.KeyInPath()
-	if err := c.Member.Keys.ReportAgain(c.Request().Context(), c.Actor, slot, fp); err != nil {
+	if err := c.Member.Keys.ReportAgain(c.Request().Context(), c.Caller(), slot, fp); err != nil {
 		return err
 	}
 	return c.Done(paths.Key(slot, fp), "The key is reported again where nodes or backups lack it.")
@@ -55,7 +55,7 @@ func acceptKeys(c *base.Call) error {
 
 	for i, name := range keys {
 		fp, slot, _ := strings.Cut(name, " ")
-		if err := c.Member.Keys.Accept(c.Request().Context(), c.Actor, slot, fp, f.Text("reason")); err != nil {
+		if err := c.Member.Keys.Accept(c.Request().Context(), c.Caller(), slot, fp, f.Text("reason")); err != nil {
 			if err := f.Blame("", err); err != nil {
 				return err
 			}

@@ -20,7 +20,7 @@ func compromisedKeysPage(c *base.Call) error {
 // resolveCompromised marks one key, or all keys of a node, as resolved.
 func resolveCompromised(c *base.Call) error {
 	f := c.ReadForm("settle")
-	if err := c.Member.SettleStolen(c.Request().Context(), c.Actor, f.Text("record"), f.Text("key")); err != nil {
+	if err := c.Member.SettleStolen(c.Request().Context(), c.Caller(), f.Text("record"), f.Text("key")); err != nil {
 		return err
 	}
 	return c.Done("/cluster/stolen", "Marked as resolved.")

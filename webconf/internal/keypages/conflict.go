@@ -183,7 +183,7 @@ func renameConflicting(c *base.Call) error {
 		if n.ID == v.Mine.Key.ID {
 			n.ID = ""
 		}
-		err := c.Member.Keys.Rename(c.Request().Context(), c.Actor, v.Slot, v.Mine.Key.Fingerprint, n)
+		err := c.Member.Keys.Rename(c.Request().Context(), c.Caller(), v.Slot, v.Mine.Key.Fingerprint, n)
 		switch {
 		case err == nil:
 			return c.Done(v.Mine.Path, fmt.Sprintf("The key has been renamed on %s.", v.Node))
@@ -202,13 +202,13 @@ func removeConflicting(c *base.Call) error {
 			return nil
 		}
 
-		ctx := c.Request().Context()
+		caller := c.Caller()
 		if c.Review.Wanted {
-			ctx = fsm.AcceptNoLoss(ctx)
+			caller = caller.AcceptNoLoss()
 		}
 
 		last := f.Has("last", "yes") && !c.Review.Wanted // only for scripts
-		if err := c.Member.Keys.RemoveHere(ctx, c.Actor, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name, last); err != nil {
+		if err := c.Member.Keys.RemoveHere(c.Request().Context(), caller, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name, last); err != nil {
 			return f.Blame("", err)
 		}
 		return c.Done(paths.Key(v.Slot, v.Theirs().Key.Fingerprint), fmt.Sprintf("The other key with the name %s has been removed from %s.", v.Mine.Name, v.Node))

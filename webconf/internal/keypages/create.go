@@ -141,12 +141,12 @@ func createKey(c *base.Call) error {
 	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"),
 		Replaces: f.Text("replaces"), ManagementKey: f.Secret("management_key")}
 
-	ctx := c.Request().Context()
+	caller := c.Caller()
 	if c.Review.Wanted && d.PIVSlot != "" { // the review says what the new key overwrites
-		ctx = fsm.AcceptNoLoss(ctx)
+		caller = caller.AcceptNoLoss()
 	}
 
-	made, err := c.Member.Issuing.CreateWith(ctx, c.Actor, slot, n, d)
+	made, err := c.Member.Issuing.CreateWith(c.Request().Context(), caller, slot, n, d)
 	if err != nil {
 		return c.ShowAgain(f, newKeyField(err, d), err, showNewKey)
 	}

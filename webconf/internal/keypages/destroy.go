@@ -53,7 +53,7 @@ func DestroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *base.Form)
 func destroyKey(c *base.Call, d coverage.KeyDetails) error {
 	name := cmp.Or(d.Key.Label, d.Key.ID)
 	return c.ConfirmByName("destroy", name, "To destroy the key on every node, type its name: %s.", showDestroy, func(f *base.Form) error {
-		if err := c.Member.Keys.Destroy(c.Request().Context(), c.Actor, d.Slot, d.Key.Fingerprint, d.Key.Label, f.Text("reason")); err != nil {
+		if err := c.Member.Keys.Destroy(c.Request().Context(), c.Caller(), d.Slot, d.Key.Fingerprint, d.Key.Label, f.Text("reason")); err != nil {
 			return err
 		}
 		return c.Done(paths.DestroyedKeys, fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is active.", name))

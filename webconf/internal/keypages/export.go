@@ -97,7 +97,7 @@ func openExport(c *base.Call) error {
 		}
 	}
 
-	if _, err := c.Member.Exports.Open(c.Request().Context(), c.Actor, o); err != nil {
+	if _, err := c.Member.Exports.Open(c.Request().Context(), c.Caller(), o); err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showOpenExport)
 	}
 	return c.Done(paths.Key(slot, fp)+"#export", "The export is open. A crypto officer can now export the key.")
@@ -131,7 +131,7 @@ const shortestKey = 43
 func closeExport(c *base.Call) error {
 	slot, fp := c.KeyInPath()
 	f := c.ReadForm("close")
-	if err := c.Member.Exports.Close(c.Request().Context(), c.Actor, slot, f.Text("recipient")); err != nil {
+	if err := c.Member.Exports.Close(c.Request().Context(), c.Caller(), slot, f.Text("recipient")); err != nil {
 		return c.ShowAgain(f, "", err, ShowKey)
 	}
 	return c.Done(paths.Key(slot, fp), "The export is closed for all its keys.")
@@ -201,7 +201,8 @@ func exportKey(c *base.Call) error {
 
 	slot, fp := c.KeyInPath()
 	c.ExtendDeadline(httpserve.CreateKeyTimeout)
-	w, err := c.Member.Exports.Export(c.Request().Context(), c.Actor, export.Request{Slot: slot, Key: fp, Recipient: f.Text("recipient"), Hash: f.Text("hash")})
+	w, err := c.Member.Exports.Export(c.Request().Context(), c.Caller(),
+		export.Request{Slot: slot, Key: fp, Recipient: f.Text("recipient"), Hash: f.Text("hash")})
 	if err != nil {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showExportKey)
 	}

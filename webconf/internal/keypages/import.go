@@ -95,7 +95,7 @@ func importKey(c *base.Call) error {
 
 	store := func(n issuing.NewKey) (issuing.Created, error) {
 		b.NewKey = n
-		return c.Member.Issuing.Bring(c.Request().Context(), c.Actor, slot, b)
+		return c.Member.Issuing.Bring(c.Request().Context(), c.Caller(), slot, b)
 	}
 	certificates := ReadKeyCertificates(f.Secret("certificates"), b.Public)
 	i := keyImport{slot: slot, public: b.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}
@@ -127,7 +127,7 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 
 		if key, ok := uncertifiedKey(c, i.slot, issuing.BroughtKey{NewKey: n, Public: i.public}); ok {
 			if _, kept := c.Member.State().Escrow.Keys[key.Fingerprint]; n.Escrow && !kept {
-				if err := c.Member.Escrow.Take(c.Request().Context(), c.Actor, i.slot, key.Fingerprint); err != nil {
+				if err := c.Member.Escrow.Take(c.Request().Context(), c.Caller(), i.slot, key.Fingerprint); err != nil {
 					return c.ShowAgain(f, "escrow", err, i.show)
 				}
 			}

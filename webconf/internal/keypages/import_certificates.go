@@ -54,7 +54,7 @@ func (k keyCertificates) store(c *base.Call, key issuing.Created) (stored int, l
 		file = append(file, cert.PEM()...)
 	}
 
-	if err := c.Member.Issuing.Import(c.Request().Context(), c.Actor, key.Slot, key.Fingerprint, file); err != nil {
+	if err := c.Member.Issuing.Import(c.Request().Context(), c.Caller(), key.Slot, key.Fingerprint, file); err != nil {
 		return 0, append(left, "The certificates in the file were not imported. "+words.Sentence(c.Explain(err).Message))
 	}
 

@@ -74,7 +74,7 @@ func createImportKey(c *base.Call) error {
 	}
 
 	c.ExtendDeadline(httpserve.CreateKeyTimeout)
-	key, err := c.Member.Issuing.CreateImportKey(c.Request().Context(), c.Actor, c.Param("label"), period, "")
+	key, err := c.Member.Issuing.CreateImportKey(c.Request().Context(), c.Caller(), c.Param("label"), period, "")
 	if err != nil {
 		return c.ShowAgain(f, "", err, showImportWrapped)
 	}
@@ -83,7 +83,7 @@ func createImportKey(c *base.Call) error {
 
 func destroyImportKeys(c *base.Call) error {
 	slot := c.Param("label")
-	if err := c.Member.Issuing.DestroyImportKeys(c.Request().Context(), c.Actor, slot); err != nil {
+	if err := c.Member.Issuing.DestroyImportKeys(c.Request().Context(), c.Caller(), slot); err != nil {
 		return err
 	}
 	return c.Done(importWrappedPath(slot), "The import keys were destroyed.")
@@ -120,7 +120,7 @@ func importWrapped(c *base.Call) error {
 
 	store := func(n issuing.NewKey) (issuing.Created, error) {
 		c.ExtendDeadline(httpserve.CreateKeyTimeout)
-		return c.Member.Issuing.BringWrapped(c.Request().Context(), c.Actor, slot, n, wrapped)
+		return c.Member.Issuing.BringWrapped(c.Request().Context(), c.Caller(), slot, n, wrapped)
 	}
 	return keyImport{slot: slot, public: public, certificates: certificates, store: store, show: showImportWrapped}.run(c, f, n)
 }

@@ -156,7 +156,7 @@ func verifyReceipts(c *base.Call, p coverage.PackageView) []VerifiedReceipt {
 func importPackage(c *base.Call) error {
 	f := c.ReadForm("import")
 	digest := c.Param("digest")
-	job, err := c.Member.Sync.Import(c.Request().Context(), c.Actor, digest)
+	job, err := c.Member.Sync.Import(c.Request().Context(), c.Caller(), digest)
 	if err == nil && c.Answer != nil && f.Text("wait") != "" {
 		return awaitImport(c, job)
 	}

@@ -119,7 +119,7 @@ func (v NewPackageForm) LaterReady() bool {
 // createCertificatePackage starts the job that packages later certificates for all nodes that lack them.
 func createCertificatePackage(c *base.Call) error {
 	f := c.ReadForm("certificates")
-	job, err := c.Member.Sync.BuildCertificates(c.Request().Context(), c.Actor, f.Value("slot"), nil)
+	job, err := c.Member.Sync.BuildCertificates(c.Request().Context(), c.Caller(), f.Value("slot"), nil)
 	if err == nil {
 		return redirectToPackage(c, f, job.ID)
 	}
@@ -146,7 +146,7 @@ func createPackage(c *base.Call) error {
 	}
 
 	if f.OK() {
-		job, err := c.Member.Sync.Build(c.Request().Context(), c.Actor, slot, f.Values["to"], keys...)
+		job, err := c.Member.Sync.Build(c.Request().Context(), c.Caller(), slot, f.Values["to"], keys...)
 		if err == nil {
 			return redirectToPackage(c, f, job.ID)
 		}

@@ -60,7 +60,7 @@ func receiveUpload(c *base.Call) (uploaded, error) {
 	file := bufio.NewReader(part)
 	ctx := c.Request().Context()
 	if keysync.IsReceipt(file) {
-		r, err := c.Member.Sync.BringReceipt(ctx, c.Actor, file)
+		r, err := c.Member.Sync.BringReceipt(ctx, c.Caller(), file)
 		if err != nil {
 			return uploaded{}, err
 		}

@@ -36,7 +36,7 @@ func setKeyPurpose(c *base.Call, d coverage.KeyDetails) error {
 		f.Fail("", "Select a purpose.")
 		return ShowKey(c, f)
 	}
-	if err := c.Member.Keys.SetPurpose(c.Request().Context(), c.Actor, d.Slot, d.Key.Fingerprint, f.Text("use")); err != nil {
+	if err := c.Member.Keys.SetPurpose(c.Request().Context(), c.Caller(), d.Slot, d.Key.Fingerprint, f.Text("use")); err != nil {
 		return c.ShowAgain(f, "", err, ShowKey)
 	}
 	return c.Done(paths.Key(d.Slot, d.Key.Fingerprint), fmt.Sprintf("The key %s is now for %s.", situation.KeyName(d.Key), base.PurposeWords[f.Text("use")]))

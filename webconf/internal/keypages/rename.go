@@ -80,7 +80,7 @@ func renameKey(c *base.Call) error {
 		return showRename(c, f)
 	}
 
-	if err := c.Member.Keys.Rename(c.Request().Context(), c.Actor, slot, key.Fingerprint, n); err != nil {
+	if err := c.Member.Keys.Rename(c.Request().Context(), c.Caller(), slot, key.Fingerprint, n); err != nil {
 		field := "label"
 		if inventory.AboutID(err) {
 			field = "id"

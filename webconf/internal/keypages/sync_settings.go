@@ -262,7 +262,7 @@ func setSlotSync(c *base.Call) error {
 		return showSlotSync(c, label, f)
 	}
 
-	if err := c.Member.Sync.SetPolicyKeeping(c.Request().Context(), c.Actor, label, p, version, f.Values["keep"]); err != nil {
+	if err := c.Member.Sync.SetPolicyKeeping(c.Request().Context(), c.Caller(), label, p, version, f.Values["keep"]); err != nil {
 		return refusedPolicy(c, label, f, err)
 	}
 	return c.Done(paths.SlotSync(label), fmt.Sprintf("The key synchronization of slot %s has been changed on every node.", label))

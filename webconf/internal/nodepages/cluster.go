@@ -191,7 +191,7 @@ func inviteNode(c *base.Call) error {
 		f.Fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", api.MaxInvitationHours)
 		return showInvite(c, f)
 	}
-	made, err := c.Member.Invite(c.Request().Context(), c.Actor, f.Text("node"), time.Duration(hours)*time.Hour)
+	made, err := c.Member.Invite(c.Request().Context(), c.Caller(), f.Text("node"), time.Duration(hours)*time.Hour)
 	if err := showInvited(c, made, err); err != nil {
 		return c.ShowAgain(f, "node", err, showInvite)
 	}
@@ -237,7 +237,7 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 
 func withdrawInvitation(c *base.Call) error {
 	f := c.ReadForm("withdraw")
-	if err := c.Member.Withdraw(c.Request().Context(), c.Actor, f.Value("hash")); err != nil {
+	if err := c.Member.Withdraw(c.Request().Context(), c.Caller(), f.Value("hash")); err != nil {
 		return err
 	}
 	return c.Done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
@@ -262,7 +262,7 @@ func setVote(c *base.Call) error {
 	if !may && f.Text("vote") != "no" {
 		return httperr.Invalid("enter whether the node may vote")
 	}
-	if err := c.Member.SetVote(c.Request().Context(), c.Actor, name, may); err != nil {
+	if err := c.Member.SetVote(c.Request().Context(), c.Caller(), name, may); err != nil {
 		return err
 	}
 	if may {

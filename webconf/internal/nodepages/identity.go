@@ -139,7 +139,7 @@ func makeTrust(c *base.Call) error {
 		f.Fail("trusted", "%s already trusts %s.", trusting, trusted)
 	}
 	if f.OK() {
-		if err := c.Member.Trust.Set(c.Request().Context(), c.Actor, trusting, trusted, true); err != nil {
+		if err := c.Member.Trust.Set(c.Request().Context(), c.Caller(), trusting, trusted, true); err != nil {
 			if err := f.Blame("trusted", err); err != nil {
 				return err
 			}
@@ -181,7 +181,7 @@ func removeTrust(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Member.Trust.Set(c.Request().Context(), c.Actor, s.Trusting, s.Trusted, false); err != nil {
+	if err := c.Member.Trust.Set(c.Request().Context(), c.Caller(), s.Trusting, s.Trusted, false); err != nil {
 		return err
 	}
 	return c.Done("/identity", fmt.Sprintf("%s no longer accepts packages from %s. It keeps the keys that it has.", s.Trusting, s.Trusted))
@@ -215,7 +215,7 @@ func renewIdentity(c *base.Call) error {
 	if !f.OK() {
 		return showRenew(c, f)
 	}
-	if err := c.Member.RenewIdentity(c.Request().Context(), c.Actor, pic); err != nil {
+	if err := c.Member.RenewIdentity(c.Request().Context(), c.Caller(), pic); err != nil {
 		return c.ShowAgain(f, "certificate", err, showRenew)
 	}
 	return c.Done("/identity", fmt.Sprintf("The identity certificate of %s has been renewed. The key is the same, so nothing else has to change.",

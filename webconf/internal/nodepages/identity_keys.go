@@ -81,7 +81,7 @@ func NewKeysView(here string, ids node.Identities) KeysView {
 // certified, beside the button that gives the request.
 func requestNewKey(c *base.Call) error {
 	f := c.ReadForm("node")
-	r, err := c.Member.NewKeyRequest(c.Request().Context(), c.Actor)
+	r, err := c.Member.NewKeyRequest(c.Request().Context(), c.Caller())
 	if err != nil {
 		return httperr.Expose(err)
 	}
@@ -121,7 +121,7 @@ func replaceIdentityKey(c *base.Call) error {
 		f.Fail("name", "To replace the identity key, type the name of the node: %s.", c.Member.Name())
 	}
 	if f.OK() {
-		if err := c.Member.ReplaceIdentityKey(c.Request().Context(), c.Actor, pic); err != nil {
+		if err := c.Member.ReplaceIdentityKey(c.Request().Context(), c.Caller(), pic); err != nil {
 			if err := f.Blame("certificate", err); err != nil {
 				return err
 			}
@@ -141,7 +141,7 @@ func replaceOwner(c *base.Call) error {
 		f.Fail("name", "To replace the owner, type the name of the cluster: %s.", name)
 	}
 	if f.OK() {
-		if err := c.Member.ReplaceOwner(c.Request().Context(), c.Actor, poc); err != nil {
+		if err := c.Member.ReplaceOwner(c.Request().Context(), c.Caller(), poc); err != nil {
 			if err := f.Blame("certificate", err); err != nil {
 				return err
 			}

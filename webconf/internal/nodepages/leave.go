@@ -34,7 +34,7 @@ func leaveCluster(c *base.Call) error {
 		return showLeave(c, f)
 	}
 
-	if err := c.Member.Dissolve(c.Request().Context(), c.Actor); err != nil {
+	if err := c.Member.Dissolve(c.Request().Context(), c.Caller()); err != nil {
 		return c.ShowAgain(f, "", err, showLeave)
 	}
 	return c.Show(base.Page{Name: "leave", Title: v.Node + " has left its cluster", Nav: "/cluster", Data: v})

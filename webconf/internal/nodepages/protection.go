@@ -64,7 +64,7 @@ func protect(c *base.Call) error {
 	if !f.OK() {
 		return showProtection(c, f)
 	}
-	if err := c.Member.Protect(c.Request().Context(), c.Actor, by, f.Code("passphrase")); err != nil {
+	if err := c.Member.Protect(c.Request().Context(), c.Caller(), by, f.Code("passphrase")); err != nil {
 		field := ""
 		if by == fsm.ByPassphrase {
 			field = "passphrase"

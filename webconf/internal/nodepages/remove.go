@@ -29,13 +29,13 @@ var (
 	ReplacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s",
 		guide: guideReplacing, help: "change-nodes#replace-a-broken-node",
 		act: func(c *base.Call, node string, giveUp bool) error {
-			made, err := c.Member.Replace(c.Request().Context(), c.Actor, node, giveUp, api.ReplacementTime)
+			made, err := c.Member.Replace(c.Request().Context(), c.Caller(), node, giveUp, api.ReplacementTime)
 			return showInvited(c, made, err)
 		}}
 	PlainRemoval = &nodeRemoval{name: "remove", title: "Remove %s",
 		guide: guideRemoving, help: "change-nodes#remove-a-node",
 		act: func(c *base.Call, node string, giveUp bool) error {
-			if err := c.Member.Remove(c.Request().Context(), c.Actor, node, giveUp); err != nil {
+			if err := c.Member.Remove(c.Request().Context(), c.Caller(), node, giveUp); err != nil {
 				return err
 			}
 			return c.Done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
@@ -43,7 +43,7 @@ var (
 	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen",
 		guide: guideStolen, help: "stolen-node",
 		act: func(c *base.Call, node string, _ bool) error {
-			if err := c.Member.DeclareStolen(c.Request().Context(), c.Actor, node); err != nil {
+			if err := c.Member.DeclareStolen(c.Request().Context(), c.Caller(), node); err != nil {
 				return err
 			}
 			return c.Done("/cluster/stolen", fmt.Sprintf("%s has been removed from the cluster and can never join again. "+

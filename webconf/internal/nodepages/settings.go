@@ -151,25 +151,25 @@ func refusedSettings(c *base.Call, f *base.Form, err error) error {
 }
 
 func beginSettings(c *base.Call) error {
-	return held(c, "You can now change the settings.", func(*base.Form) error { return c.Member.Settings.Take(c.Request().Context(), c.Actor) })
+	return held(c, "You can now change the settings.", func(*base.Form) error { return c.Member.Settings.Take(c.Request().Context(), c.Caller()) })
 }
 
 func takeOverSettings(c *base.Call) error {
 	return held(c, "You have taken over. You can now change the settings.", func(f *base.Form) error {
-		return c.Member.Settings.TakeOver(c.Request().Context(), c.Actor, f.Text("from"))
+		return c.Member.Settings.TakeOver(c.Request().Context(), c.Caller(), f.Text("from"))
 	})
 }
 
 func extendSettings(c *base.Call) error {
 	return held(c, "Your editing time has been extended.", func(f *base.Form) error {
-		return c.Member.Settings.Extend(c.Request().Context(), c.Actor, f.Text("lease"))
+		return c.Member.Settings.Extend(c.Request().Context(), c.Caller(), f.Text("lease"))
 	})
 }
 
 // releaseSettings throws away what was entered: that is what it is for.
 func releaseSettings(c *base.Call) error {
 	f := c.ReadForm("settings")
-	if err := c.Member.Settings.Release(c.Request().Context(), c.Actor, f.Text("lease")); err != nil {
+	if err := c.Member.Settings.Release(c.Request().Context(), c.Caller(), f.Text("lease")); err != nil {
 		return refusedSettings(c, f, err)
 	}
 	return c.Done("/cluster/settings", "Nothing was changed. Other people can now change the settings.")
@@ -199,7 +199,7 @@ func saveSettings(c *base.Call) error {
 	if !f.OK() {
 		return showSettings(c, f, "")
 	}
-	if err := c.Member.Settings.Save(c.Request().Context(), c.Actor, f.Text("lease"), *version, to); err != nil {
+	if err := c.Member.Settings.Save(c.Request().Context(), c.Caller(), f.Text("lease"), *version, to); err != nil {
 		return refusedSettings(c, f, err)
 	}
 	return c.Done("/cluster/settings", "The settings have been changed on every node.")

@@ -99,7 +99,7 @@ func changePassword(c *base.Call) error {
 	if f.Twice("new", "again", "new password"); !f.OK() {
 		return showAccount(c, f)
 	}
-	if err := c.Member.Accounts.ChangePassword(c.Request().Context(), c.Actor, f.Secret("old"), f.Secret("new")); err != nil {
+	if err := c.Member.Accounts.ChangePassword(c.Request().Context(), c.Caller(), f.Secret("old"), f.Secret("new")); err != nil {
 		return c.ShowAgain(f, "old", err, showAccount)
 	}
 	if err := renewSession(c); err != nil {

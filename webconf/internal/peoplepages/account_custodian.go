@@ -37,7 +37,7 @@ func registerOwnCard(c *base.Call) error {
 	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
 		return c.ShowAgain(f, "password", err, showAccount)
 	}
-	a, err := c.Member.Custody.Cards.Register(c.Request().Context(), c.Actor, f.Code("passphrase"))
+	a, err := c.Member.Custody.Cards.Register(c.Request().Context(), c.Caller(), f.Code("passphrase"))
 	if err != nil {
 		field := ""
 		if f.HasSecret("passphrase") {
@@ -93,12 +93,12 @@ func setPassphrase(c *base.Call) error {
 		if err := c.Member.Accounts.Confirm(ctx, c.Actor, f.Secret("password")); err != nil {
 			return c.ShowAgain(f, "password", err, showAccount)
 		}
-		err = c.Member.Custody.SetUp(ctx, c.Actor, f.Code("new"), true)
+		err = c.Member.Custody.SetUp(ctx, c.Caller(), f.Code("new"), true)
 		done = "You have a new custodian key. Your previous shares can no longer be used: a security officer must make you a custodian again."
 	case has:
-		done, err = "Your custodian passphrase has been changed.", c.Member.Custody.Change(ctx, c.Actor, "", f.Code("old"), f.Code("new"))
+		done, err = "Your custodian passphrase has been changed.", c.Member.Custody.Change(ctx, c.Caller(), "", f.Code("old"), f.Code("new"))
 	default:
-		err = c.Member.Custody.SetUp(ctx, c.Actor, f.Code("new"), false)
+		err = c.Member.Custody.SetUp(ctx, c.Caller(), f.Code("new"), false)
 	}
 	if err != nil {
 		return c.ShowAgain(f, "old", err, showAccount)

@@ -132,20 +132,20 @@ func approve(c *base.Call) error {
 	return approvalForm(c, "approve", func(id string, f *base.Form) (string, error) {
 		const done = "Your approval has been recorded."
 		if answer := f.Value("answer"); answer != "" {
-			return done, c.Member.Approvals.ApproveSigned(c.Request().Context(), c.Actor, id, f.Value("hash"), []byte(answer))
+			return done, c.Member.Approvals.ApproveSigned(c.Request().Context(), c.Caller(), id, f.Value("hash"), []byte(answer))
 		}
-		return done, c.Member.Approvals.Approve(c.Request().Context(), c.Actor, id, f.Value("hash"))
+		return done, c.Member.Approvals.Approve(c.Request().Context(), c.Caller(), id, f.Value("hash"))
 	})
 }
 
 func rejectApproval(c *base.Call) error {
 	return approvalForm(c, "reject", func(id string, f *base.Form) (string, error) {
-		return "The request has been rejected.", c.Member.Approvals.Reject(c.Request().Context(), c.Actor, id, f.Text("reason"))
+		return "The request has been rejected.", c.Member.Approvals.Reject(c.Request().Context(), c.Caller(), id, f.Text("reason"))
 	})
 }
 
 func withdrawApproval(c *base.Call) error {
 	return approvalForm(c, "withdraw", func(id string, _ *base.Form) (string, error) {
-		return "The request has been withdrawn.", c.Member.Approvals.Withdraw(c.Request().Context(), c.Actor, id)
+		return "The request has been withdrawn.", c.Member.Approvals.Withdraw(c.Request().Context(), c.Caller(), id)
 	})
 }

@@ -126,7 +126,7 @@ func stay(n int) string {
 // decideWaiting does what somebody has decided about waiting keys. "All" means those that the page showed: what has
 // come since nobody has seen.
 func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync.WaitingKey,
-	do func(context.Context, fsm.Actor, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
+	do func(context.Context, fsm.Caller, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
 	f := c.ReadForm(name)
 	choice := keysync.Choice{Slot: f.Value("slot"), Keys: f.Values["key"], Nodes: f.Values["to"], All: f.Text("all") != ""}
 	waiting := c.Member.Sync.Waiting()
@@ -146,7 +146,7 @@ func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync
 	if !f.OK() {
 		return showApprovals(c, f)
 	}
-	d, err := do(c.Request().Context(), c.Actor, choice)
+	d, err := do(c.Request().Context(), c.Caller(), choice)
 	if err != nil {
 		return c.ShowAgain(f, "", err, showApprovals)
 	}

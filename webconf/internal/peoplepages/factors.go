@@ -177,7 +177,7 @@ func removeOwnFactor(c *base.Call) error {
 	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
 		return c.ShowAgain(f, "password", err, func(c *base.Call, f *base.Form) error { return showRemove(c, d, f) })
 	}
-	if err := c.Member.Accounts.RemoveFactor(c.Request().Context(), c.Actor, c.Actor.Name, d.factor, d.id); err != nil {
+	if err := c.Member.Accounts.RemoveFactor(c.Request().Context(), c.Caller(), c.Actor.Name, d.factor, d.id); err != nil {
 		return err
 	}
 	if err := renewSession(c); err != nil { // all others have ended, those of a lost device among them
@@ -189,7 +189,7 @@ func removeOwnFactor(c *base.Call) error {
 // endOwnSession ends one session of the account in use, on any node.
 func endOwnSession(c *base.Call) error {
 	f := c.ReadForm("session")
-	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Actor, c.Actor.Name, f.Text("node"), f.Text("id")); err != nil {
+	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Caller(), c.Actor.Name, f.Text("node"), f.Text("id")); err != nil {
 		return err
 	}
 	return c.Done("/account#sessions", "The session has ended.")
@@ -198,7 +198,7 @@ func endOwnSession(c *base.Call) error {
 // endOtherSessions ends all sessions of the account in use but this one, which goes on under a new token.
 func endOtherSessions(c *base.Call) error {
 	c.ReadForm("sessions")
-	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Actor, c.Actor.Name); err != nil {
+	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Caller(), c.Actor.Name); err != nil {
 		return err
 	}
 	if err := renewSession(c); err != nil {

@@ -42,7 +42,7 @@ func showEnrol(c *base.Call, f *base.Form, e *people.Enrolment) error {
 func finishTOTP(c *base.Call) error {
 	f := c.ReadForm("first", "code")
 	e, ok := c.Console.Pending.Enrolments.Get(c.Session.ID())
-	err := c.Member.Accounts.FinishTOTP(c.Request().Context(), c.Actor, e, f.Secret("code"))
+	err := c.Member.Accounts.FinishTOTP(c.Request().Context(), c.Caller(), e, f.Secret("code"))
 	if err != nil {
 		if err := f.Blame("code", err); err != nil {
 			return err
@@ -96,7 +96,7 @@ func beginPasskey(c *base.Call) error {
 func finishPasskey(c *base.Call) error {
 	f := c.ReadForm("passkeys", "answer")
 	ceremony, _ := c.Console.Pending.Ceremonies.Take(c.Session.ID())
-	if err := c.Member.Passkeys.FinishRegister(c.Request().Context(), c.Actor, ceremony, []byte(f.Secret("answer"))); err != nil {
+	if err := c.Member.Passkeys.FinishRegister(c.Request().Context(), c.Caller(), ceremony, []byte(f.Secret("answer"))); err != nil {
 		return c.ShowAgain(f, "", err, showAccount)
 	}
 	return c.Done("/account", "The passkey has been added. You can log in with it without your password.")
@@ -125,7 +125,7 @@ func addCertificate(c *base.Call, account, next, note string, again func(*base.C
 	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
 		return c.ShowAgain(f, "password", err, again)
 	}
-	if err := c.Member.Accounts.AddCertificate(c.Request().Context(), c.Actor, account, name, cert); err != nil {
+	if err := c.Member.Accounts.AddCertificate(c.Request().Context(), c.Caller(), account, name, cert); err != nil {
 		return c.ShowAgain(f, "file", err, again)
 	}
 	return c.Done(next, note)

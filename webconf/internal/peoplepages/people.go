@@ -233,7 +233,7 @@ func newPerson(c *base.Call) error {
 	}
 
 	n := people.NewPerson{Name: f.Text("name"), FullName: f.Text("full_name"), Roles: rolesOf(f)}
-	password, err := c.Member.Accounts.Add(c.Request().Context(), c.Actor, n)
+	password, err := c.Member.Accounts.Add(c.Request().Context(), c.Caller(), n)
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "name", err, showNewPerson)
 	}
@@ -290,20 +290,20 @@ func changePerson(c *base.Call) error {
 
 		change := people.PersonChange{FullName: f.Text("full_name"), Roles: rolesOf(f), Disabled: p.Disabled, Replaces: version}
 		done := fmt.Sprintf("Account %s has been saved. Changes take effect immediately on all nodes.", p.Name)
-		return done, c.Member.Accounts.Change(c.Request().Context(), c.Actor, p.Name, change)
+		return done, c.Member.Accounts.Change(c.Request().Context(), c.Caller(), p.Name, change)
 	})
 }
 
 func disablePerson(c *base.Call) error {
 	return personAct(c, "disable", func(p people.Person, _ *base.Form) (string, error) {
 		done := fmt.Sprintf("Account %s has been disabled. Its sessions and API tokens have ended.", p.Name)
-		return done, c.Member.Accounts.Disable(c.Request().Context(), c.Actor, p.Name, true)
+		return done, c.Member.Accounts.Disable(c.Request().Context(), c.Caller(), p.Name, true)
 	})
 }
 
 func enablePerson(c *base.Call) error {
 	return personAct(c, "enable", func(p people.Person, _ *base.Form) (string, error) {
-		return fmt.Sprintf("Account %s has been enabled.", p.Name), c.Member.Accounts.Disable(c.Request().Context(), c.Actor, p.Name, false)
+		return fmt.Sprintf("Account %s has been enabled.", p.Name), c.Member.Accounts.Disable(c.Request().Context(), c.Caller(), p.Name, false)
 	})
 }
 
@@ -314,13 +314,14 @@ func removePerson(c *base.Call) error {
 			f.Fail("name", "To remove the account, type its name: %s.", p.Name)
 			return "", nil
 		}
-		return fmt.Sprintf("Account %s has been removed. Its name stays in the audit log.", p.Name), c.Member.Accounts.Remove(c.Request().Context(), c.Actor, p.Name)
+		done := fmt.Sprintf("Account %s has been removed. Its name stays in the audit log.", p.Name)
+		return done, c.Member.Accounts.Remove(c.Request().Context(), c.Caller(), p.Name)
 	})
 }
 
 func resetPerson(c *base.Call, p people.Person) error {
 	f := c.ReadForm("password")
-	password, err := c.Member.Accounts.ResetPassword(c.Request().Context(), c.Actor, p.Name)
+	password, err := c.Member.Accounts.ResetPassword(c.Request().Context(), c.Caller(), p.Name)
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showPerson(c, p, f) })
 	}

@@ -28,7 +28,7 @@ func meansPage(c *base.Call) error {
 
 // unlockPerson lets somebody try passwords again.
 func unlockPerson(c *base.Call, a fsm.Account) error {
-	if err := c.Member.Accounts.Unlock(c.Request().Context(), c.Actor, a.Name); err != nil {
+	if err := c.Member.Accounts.Unlock(c.Request().Context(), c.Caller(), a.Name); err != nil {
 		return err
 	}
 	return c.Done(paths.Login(a.Name), a.Name+" can log in with a password again on every node.")
@@ -53,7 +53,7 @@ func removeTheirFactor(c *base.Call, d doomed) error {
 		f.Fail("name", "To confirm, type the name of the account: %s.", d.account.Name)
 		return showRemove(c, d, f)
 	}
-	if err := c.Member.Accounts.RemoveFactor(c.Request().Context(), c.Actor, d.account.Name, d.factor, d.id); err != nil {
+	if err := c.Member.Accounts.RemoveFactor(c.Request().Context(), c.Caller(), d.account.Name, d.factor, d.id); err != nil {
 		return err
 	}
 	return c.Done(d.path, "Removed the "+d.what+" of "+d.account.Name+".")
@@ -76,14 +76,14 @@ func addTheirCertificate(c *base.Call, a fsm.Account) error {
 
 func endTheirSession(c *base.Call, a fsm.Account) error {
 	f := c.ReadForm("session")
-	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Actor, a.Name, f.Text("node"), f.Text("id")); err != nil {
+	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Caller(), a.Name, f.Text("node"), f.Text("id")); err != nil {
 		return err
 	}
 	return c.Done(paths.Login(a.Name)+"#sessions", "The session has ended.")
 }
 
 func endTheirSessions(c *base.Call, a fsm.Account) error {
-	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Actor, a.Name); err != nil {
+	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Caller(), a.Name); err != nil {
 		return err
 	}
 	return c.Done(paths.Login(a.Name)+"#sessions", "All sessions of "+a.Name+" have ended. On offline nodes they end when the nodes are back.")

@@ -144,7 +144,7 @@ func setPolicy(c *base.Call) error {
 		policy.Role = fsm.CryptoOfficer
 	}
 
-	if err := c.Member.Approvals.PutPolicy(c.Request().Context(), c.Actor, policy); f.Outdated(err) {
+	if err := c.Member.Approvals.PutPolicy(c.Request().Context(), c.Caller(), policy); f.Outdated(err) {
 		f.Values = policyValues(c.Member.State(), policy.Slot, act).Values
 		return showPolicy(c, f)
 	} else if err != nil {
@@ -162,7 +162,7 @@ func removePolicy(c *base.Call) error {
 	}
 
 	slot := f.Value("slot")
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Caller()); err != nil {
 		return c.ShowAgain(f, "", err, showPolicies)
 	}
 	if slot != "" {

@@ -88,7 +88,7 @@ func policiesPath(label string) string {
 
 func adoptSet(c *base.Call) error {
 	label := c.QueryParam("slot")
-	if err := c.Member.Approvals.AdoptSet(c.Request().Context(), c.Actor, label, c.QueryParam("set")); err != nil {
+	if err := c.Member.Approvals.AdoptSet(c.Request().Context(), c.Caller(), label, c.QueryParam("set")); err != nil {
 		return c.ShowAgain(c.ReadForm("set"), "", err, showPolicies)
 	}
 	return c.Done(policiesPath(label), "The set of policies is in force.")
@@ -96,7 +96,7 @@ func adoptSet(c *base.Call) error {
 
 func leaveSet(c *base.Call) error {
 	label := c.QueryParam("slot")
-	if err := c.Member.Approvals.LeaveSet(c.Request().Context(), c.Actor, label, c.QueryParam("set")); err != nil {
+	if err := c.Member.Approvals.LeaveSet(c.Request().Context(), c.Caller(), label, c.QueryParam("set")); err != nil {
 		return c.ShowAgain(c.ReadForm("set"), "", err, showPolicies)
 	}
 	return c.Done(policiesPath(label), "The set of policies is switched off.")

@@ -117,7 +117,7 @@ func createToken(c *base.Call) error {
 		return showTokenForm(c, f)
 	}
 
-	token, secret, err := authn.CreateToken(c.Request().Context(), c.Member.Cluster, c.Actor, req, time.Now())
+	token, secret, err := authn.CreateToken(c.Request().Context(), c.Member.Cluster, c.Caller(), req, time.Now())
 	if secret == "" {
 		return c.ShowAgain(f, fsm.FieldOf(err), err, showTokenForm)
 	}
@@ -153,7 +153,7 @@ func revokeToken(c *base.Call, account, back string) error {
 	if !slices.ContainsFunc(tokensOf(c, account), func(t TokenRow) bool { return t.ID == id }) {
 		return httperr.NotFound("the account has no such API token: it may have been revoked already")
 	}
-	token, err := authn.RevokeToken(c.Request().Context(), c.Member.Cluster, c.Actor, c.Member.Name(), id, time.Now())
+	token, err := authn.RevokeToken(c.Request().Context(), c.Member.Cluster, c.Caller(), c.Member.Name(), id, time.Now())
 	if err != nil {
 		return err
 	}

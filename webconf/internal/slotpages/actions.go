@@ -230,11 +230,11 @@ func offerTest(t situation.Token, _ situation.Tokens) base.NodeOffer {
 func testSlot(c *base.Call) error {
 	label := c.Param("label")
 	member := c.Member
-	actor := c.Actor
+	caller := c.Caller()
 
 	var result modules.SlotTest
 	job, err := detach(c, func(ctx context.Context) (err error) {
-		result, err = member.Modules.TestSlot(ctx, actor, label)
+		result, err = member.Modules.TestSlot(ctx, caller, label)
 		return err
 	})
 	if job != "" {

@@ -256,7 +256,7 @@ func activateAll(c *base.Call) error {
 	if !f.OK() {
 		return showActivate(c, f)
 	}
-	job, err := c.Member.Custody.Activate(c.Request().Context(), c.Actor, a)
+	job, err := c.Member.Custody.Activate(c.Request().Context(), c.Caller(), a)
 	if err != nil {
 		field := ""
 		if len(f.Secret("passphrase")) > 0 {

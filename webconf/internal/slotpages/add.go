@@ -174,7 +174,7 @@ func addSlots(c *base.Call) error {
 	for _, o := range chosen {
 		c.ExtendDeadline(base.UploadTime)
 		n := slots.NewSlot{Label: o.Slot, Module: o.Module, Mode: o.Mode, Code: f.Code("code-" + o.Field())}
-		switch err := c.Member.Slots.Create(c.Request().Context(), c.Actor, n); {
+		switch err := c.Member.Slots.Create(c.Request().Context(), c.Caller(), n); {
 		case err == nil:
 			created = append(created, o.Slot)
 		case httperr.Approval(err) != "":

@@ -17,7 +17,7 @@ import (
 func admitSlot(c *base.Call) error {
 	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		name := f.Text("node")
-		_, err := c.Member.Slots.Admit(ctx, c.Actor, label, name)
+		_, err := c.Member.Slots.Admit(ctx, c.Caller(), label, name)
 		return fmt.Sprintf("%s has been admitted to slot %s. Its keys are now synchronized with this node as set for the slot.", name, label), err
 	})
 }

@@ -106,7 +106,7 @@ func addCard(c *base.Call) error {
 			return copyCard(c, answer)
 		}
 		if of == "" {
-			check, err := c.Member.Backups.AddCard(ctx, c.Actor, answer)
+			check, err := c.Member.Backups.AddCard(ctx, c.Caller(), answer)
 			return cardRegistered(c, check, err)
 		}
 
@@ -118,7 +118,7 @@ func addCard(c *base.Call) error {
 			return registerSpare(c, answer, old)
 		}
 
-		check, err := c.Member.Backups.AddSpare(ctx, c.Actor, answer, old, c.QueryParam(spareOf) == "")
+		check, err := c.Member.Backups.AddSpare(ctx, c.Caller(), answer, old, c.QueryParam(spareOf) == "")
 		if err != nil || old.Share == 0 { // a card without a share opens no backup, so there is no change to finish
 			return cardRegistered(c, check, err)
 		}
@@ -151,9 +151,9 @@ func chooseCards(c *base.Call) error {
 
 	ctx := c.Request().Context()
 	s := c.Glance()
-	change.ShowSteps(ctx, s.BackupChange())
-	change.ShowChoice(ctx, s.State, situation.NewBackups(s).Cards, need, f.Values["card"])
-	if err := c.Member.Backups.Protect(ctx, c.Actor, need, f.Values["card"]); err != nil {
+	change.ShowSteps(c.Caller(), s.BackupChange())
+	change.ShowChoice(c.Caller(), s.State, situation.NewBackups(s).Cards, need, f.Values["card"])
+	if err := c.Member.Backups.Protect(ctx, c.Caller(), need, f.Values["card"]); err != nil {
 		return c.ShowAgain(f, "need", err, showCards)
 	}
 
@@ -168,7 +168,7 @@ func removeCard(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemoveBackupCard{Point: k.Point}, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemoveBackupCard{Point: k.Point}, c.Caller()); err != nil {
 		return err
 	}
 	return c.Done(base.CardsPath, "The card has been removed.")

@@ -135,7 +135,7 @@ func removeCardDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
 }
 
 func removeCustodianCard(c *base.Call, k custody.Card) error {
-	if err := c.Member.Custody.Cards.Remove(c.Request().Context(), c.Actor, k.Point); err != nil {
+	if err := c.Member.Custody.Cards.Remove(c.Request().Context(), c.Caller(), k.Point); err != nil {
 		return c.ShowAgain(c.ReadForm("remove"), "", err, showCardDialog)
 	}
 	if k.Custodian == c.Actor.Name {
@@ -189,7 +189,7 @@ func requestSpare(as string) func(*base.Call) error {
 			err = c.Member.Backups.CheckCopy(k.Point)
 		}
 		if err == nil && k.Backups {
-			err = c.Member.Backups.ReviewSpare(c.Request().Context(), c.Actor)
+			err = c.Member.Backups.ReviewSpare(c.Request().Context(), c.Caller())
 		}
 		if err != nil {
 			return err
@@ -220,7 +220,7 @@ func changeCardPIN(c *base.Call) error {
 		return showPIN(c, f)
 	}
 
-	name, err := c.Member.Cards.ChangePIN(c.Request().Context(), c.Actor, id, f.Code("pin"), f.Code("new"))
+	name, err := c.Member.Cards.ChangePIN(c.Request().Context(), c.Caller(), id, f.Code("pin"), f.Code("new"))
 	if err != nil {
 		field := cardprompt.PINField(f)
 		if reader.CodeOf(err) == reader.BadPIN { // either PIN can have the wrong length

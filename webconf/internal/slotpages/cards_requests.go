@@ -80,14 +80,14 @@ func answerCardRequest(c *base.Call) error {
 	asked := func() (card.Asked, error) { return findCardRequest(c) }
 	return cardprompt.Handle(c, asked, showCardStep, func(answer []byte) error {
 		if a.Do == card.Give && a.Spare == nil {
-			job, err := c.Member.Custody.Activate(ctx, c.Actor, custody.Activation{Answer: answer})
+			job, err := c.Member.Custody.Activate(ctx, c.Caller(), custody.Activation{Answer: answer})
 			if err != nil {
 				return err
 			}
 			return c.SeeOther(paths.Job(job.ID))
 		}
 
-		added, err := c.Member.Custody.Cards.Add(ctx, c.Actor, answer)
+		added, err := c.Member.Custody.Cards.Add(ctx, c.Caller(), answer)
 		switch {
 		case err != nil:
 			return err
@@ -110,14 +110,14 @@ func handOver(c *base.Call, a card.Asked) error {
 
 	asked := func() (card.Asked, error) { return findCardRequest(c) }
 	return cardprompt.AnswerWith(c, f, asked, showCardStep, func(answer []byte) error {
-		point, err := c.Member.Custody.Cards.HandOver(ctx, c.Actor, answer)
+		point, err := c.Member.Custody.Cards.HandOver(ctx, c.Caller(), answer)
 		if err != nil {
 			return err
 		}
 		note := "The card has been handed over."
 		if !changes {
 			c.Warn("Its PIN has not changed yet. Let both people change it now.")
-		} else if _, err := c.Member.Cards.ChangePIN(ctx, c.Actor, point, f.Code("pin"), f.Code("new")); err != nil {
+		} else if _, err := c.Member.Cards.ChangePIN(ctx, c.Caller(), point, f.Code("pin"), f.Code("new")); err != nil {
 			c.Warn(words.Sentence(httperr.Classify(err).Message) + " Choose “Change PIN” while both people are present.")
 		} else {
 			note = "The card has been handed over, and has its new PIN."
@@ -133,7 +133,7 @@ func activateWithCard(c *base.Call) error {
 		f.Fail("", "Nothing was activated. Send authentication codes and passphrases with “Activate slots”, and use your card before or after that.")
 		return showActivate(c, f)
 	}
-	a, err := c.Member.Custody.AskCard(c.Request().Context(), c.Actor, custody.Activation{Requests: f.Values["request"]})
+	a, err := c.Member.Custody.AskCard(c.Request().Context(), c.Caller(), custody.Activation{Requests: f.Values["request"]})
 	if err != nil {
 		return c.ShowAgain(f, "", err, showActivate)
 	}

@@ -16,19 +16,19 @@ import (
 // registerSpare accepts the spare's answer, and leads to the request for the original.
 func registerSpare(c *base.Call, answer []byte, original fsm.BackupCard) error {
 	ctx := c.Request().Context()
-	spare, err := c.Member.Backups.RegisterSpare(ctx, c.Actor, answer, original)
+	spare, err := c.Member.Backups.RegisterSpare(ctx, c.Caller(), answer, original)
 	if err != nil {
 		return err
 	}
 
 	if c.Member.Backups.MustChooseFirst(c.Actor, original, spare) {
-		if err := c.Member.Backups.ChooseSpare(ctx, c.Actor, original, spare); err != nil {
+		if err := c.Member.Backups.ChooseSpare(ctx, c.Caller(), original, spare); err != nil {
 			return err
 		}
 		return c.Done(paths.Card(original.Check()), "The spare card opens new backups. Register it once more, so that this card copies its earlier shares.")
 	}
 
-	r, err := c.Member.Backups.AskCopy(ctx, c.Actor, original, spare)
+	r, err := c.Member.Backups.AskCopy(ctx, c.Caller(), original, spare)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func copyStep(a card.Asked) cardprompt.Step {
 
 // copyCard accepts the original's answer.
 func copyCard(c *base.Call, answer []byte) error {
-	spare, err := c.Member.Backups.CopyCard(c.Request().Context(), c.Actor, answer)
+	spare, err := c.Member.Backups.CopyCard(c.Request().Context(), c.Caller(), answer)
 	if err != nil {
 		return err
 	}

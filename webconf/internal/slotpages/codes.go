@@ -31,7 +31,7 @@ func activateSlot(c *base.Call) error {
 		if !f.OK() {
 			return "", nil
 		}
-		return fmt.Sprintf("Slot %s is active on %s.", label, c.Member.Name()), c.Member.Slots.Activate(ctx, c.Actor, label, code)
+		return fmt.Sprintf("Slot %s is active on %s.", label, c.Member.Name()), c.Member.Slots.Activate(ctx, c.Caller(), label, code)
 	})
 }
 
@@ -66,7 +66,7 @@ func deactivateSlot(c *base.Call) error {
 		if backUp {
 			c.ExtendDeadline(base.UploadTime)
 		}
-		u, err := c.Member.Deactivate(ctx, c.Actor, label, backUp)
+		u, err := c.Member.Deactivate(ctx, c.Caller(), label, backUp)
 		done := fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its authentication code.", label, c.Member.Name())
 		switch {
 		case len(u.Keys) > 0:
@@ -98,7 +98,7 @@ func changeCode(c *base.Call) error {
 			return "", nil
 		}
 		done := fmt.Sprintf("The authentication code of slot %s has been changed on %s.", label, c.Member.Name())
-		return done, c.Member.Slots.ChangeCode(ctx, c.Actor, label, f.Code("old"), f.Code("new"))
+		return done, c.Member.Slots.ChangeCode(ctx, c.Caller(), label, f.Code("old"), f.Code("new"))
 	})
 }
 
@@ -116,19 +116,19 @@ func offerRotate(t situation.Token, _ situation.Tokens) base.NodeOffer {
 
 func rotateCode(c *base.Call) error {
 	return slotForm{name: "rotate"}.run(c, func(ctx context.Context, label string, _ *base.Form) (string, error) {
-		return fmt.Sprintf("The authentication code of slot %s has been replaced on %s.", label, c.Member.Name()), c.Member.Slots.Rotate(ctx, c.Actor, label)
+		return fmt.Sprintf("The authentication code of slot %s has been replaced on %s.", label, c.Member.Name()), c.Member.Slots.Rotate(ctx, c.Caller(), label)
 	})
 }
 
 func tryCode(c *base.Call) error {
 	if c.FormValue("retry") != "" {
 		return slotForm{name: "retry", show: showSlotToken}.run(c, func(ctx context.Context, label string, _ *base.Form) (string, error) {
-			return fmt.Sprintf("The token of slot %s on %s accepts the stored code.", label, c.Member.Name()), c.Member.Slots.RetryCode(ctx, c.Actor, label)
+			return fmt.Sprintf("The token of slot %s on %s accepts the stored code.", label, c.Member.Name()), c.Member.Slots.RetryCode(ctx, c.Caller(), label)
 		})
 	}
 	return slotForm{name: "rotate"}.run(c, func(ctx context.Context, label string, _ *base.Form) (string, error) {
 		done := fmt.Sprintf("The token of slot %s accepts the stored code, so the slot is activated automatically on %s after a restart.", label, c.Member.Name())
-		return done, c.Member.Slots.TryCode(ctx, c.Actor, label)
+		return done, c.Member.Slots.TryCode(ctx, c.Caller(), label)
 	})
 }
 
@@ -151,6 +151,6 @@ func setRotation(c *base.Call) error {
 		if days > 0 {
 			done = fmt.Sprintf("Each node replaces its generated code of slot %s automatically, at least every %s.", label, words.Plural(days, "day"))
 		}
-		return done, c.Member.Slots.SetRotation(ctx, c.Actor, label, days)
+		return done, c.Member.Slots.SetRotation(ctx, c.Caller(), label, days)
 	})
 }

@@ -344,7 +344,7 @@ func inspectToken(c *base.Call, n slots.NewSlot) error {
 
 	c.ExtendDeadline(base.UploadTime)
 	token := slots.ExistingToken{Label: n.Label, Module: n.Module, Serial: n.Serial, Code: bytes.Clone(n.Code), OrNew: n.OrNew}
-	_, err := c.Member.Slots.Inspect(c.Request().Context(), c.Actor, token)
+	_, err := c.Member.Slots.Inspect(c.Request().Context(), c.Caller(), token)
 	return err
 }
 

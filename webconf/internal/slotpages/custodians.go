@@ -212,20 +212,20 @@ func setCustody(c *base.Call) error {
 				f.Fail("cards", "To stop requiring smart cards, change the authentication code, too.")
 				return "", nil
 			}
-			_, err := c.Member.Custody.Replace(ctx, c.Actor, n)
+			_, err := c.Member.Custody.Replace(ctx, c.Caller(), n)
 			if err == nil && threshold == len(n.Holders) { // the page still shows the current ones
 				c.Warn("After this change: " + words.AllNeeded)
 			}
 			return "The current custodians have been asked. The change takes effect once enough of them have agreed under “Slots”, within an hour.", err
 		}
 		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part under “Slots”.",
-			c.Member.Custody.Publish(ctx, c.Actor, n)
+			c.Member.Custody.Publish(ctx, c.Caller(), n)
 	}, "threshold")
 }
 
 func withdrawCustody(c *base.Call) error {
 	return custodyForm(c, "withdraw", nil, func(ctx context.Context, label string, _ *base.Form) (string, error) {
-		return "The custodians have been removed. All tokens keep their current authentication codes.", c.Member.Custody.Withdraw(ctx, c.Actor, label)
+		return "The custodians have been removed. All tokens keep their current authentication codes.", c.Member.Custody.Withdraw(ctx, c.Caller(), label)
 	}, "")
 }
 
@@ -238,14 +238,15 @@ func leaveCustody(c *base.Call) error {
 				return "", nil
 			}
 		}
-		_, err := c.Member.Custody.Leave(ctx, c.Actor, label, mode, f.Code("code"))
+		_, err := c.Member.Custody.Leave(ctx, c.Caller(), label, mode, f.Code("code"))
 		return "The custodians have been asked. The change takes effect once enough of them have agreed under “Slots”, within an hour.", err
 	}, "code")
 }
 
 func prepareCode(c *base.Call) error {
 	return custodyForm(c, "prepare", []string{"code"}, func(ctx context.Context, label string, f *base.Form) (string, error) {
-		return fmt.Sprintf("The current authentication code is correct on %s. "+
-			"It is kept in memory for an hour, until the custodians take part.", c.Member.Name()), c.Member.Slots.Prepare(ctx, c.Actor, label, f.Code("code"))
+		done := fmt.Sprintf("The current authentication code is correct on %s. "+
+			"It is kept in memory for an hour, until the custodians take part.", c.Member.Name())
+		return done, c.Member.Slots.Prepare(ctx, c.Caller(), label, f.Code("code"))
 	}, "code")
 }

@@ -127,7 +127,7 @@ func showDomain(c *base.Call, f *base.Form) error {
 func newSpareCode(c *base.Call) error {
 	label := c.Param("label")
 	f := c.ReadForm("domain")
-	code, err := c.Member.Domains.NewSpare(c.Request().Context(), c.Actor, label)
+	code, err := c.Member.Domains.NewSpare(c.Request().Context(), c.Caller(), label)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func holdCeremony(c *base.Call) error {
 	q := domains.Request{Step: f.Text("step"), Code: f.Code("recovery"), Previous: f.Code("previous"), Officer: f.Code("officer"),
 		Spare: f.Code("spare"), Confirm: f.Text("confirm") != "", Mark: f.Text("with") == "mark"}
 
-	v, err := c.Member.Domains.Run(c.Request().Context(), c.Actor, label, q)
+	v, err := c.Member.Domains.Run(c.Request().Context(), c.Caller(), label, q)
 	switch {
 	case err != nil:
 		return c.ShowAgain(f, CeremonyField(err), err, showDomain)

@@ -56,7 +56,7 @@ func setIsolation(c *base.Call) error {
 
 	cmd := &fsm.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}
 	done := "Slot %s is now isolated."
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Actor); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Caller()); err != nil {
 		return c.ShowAgain(f, "", err, showIsolation)
 	}
 	if !cmd.Isolated {

@@ -50,7 +50,7 @@ func setLevel(c *base.Call) error {
 			f.Fail("level", "Choose a security level.")
 			return "", nil
 		}
-		_, err = c.Member.Slots.SetLevel(ctx, c.Actor, label, name, level)
+		_, err = c.Member.Slots.SetLevel(ctx, c.Caller(), label, name, level)
 		return fmt.Sprintf("The security level of the token on %s has been changed.", name), err
 	})
 }

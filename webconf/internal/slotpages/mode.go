@@ -128,11 +128,11 @@ func setMode(c *base.Call) error {
 			unchanged += " The new authentication code that you entered was not set there, because that needs the current one."
 		}
 
-		err = c.Member.Slots.SetMode(ctx, c.Actor, label, mode, old, f.Code("new"))
+		err = c.Member.Slots.SetMode(ctx, c.Caller(), label, mode, old, f.Code("new"))
 		same, _ := errors.AsType[slots.SameModeError](err)
 		if same.Settled && mode == fsm.Manual && f.Secret("old") != "" && f.Secret("new") != "" { // all selected nodes are to have the new code
 			done = fmt.Sprintf("Slot %s was already in manual mode on %s, and has the new authentication code now.", label, c.Member.Name())
-			return done, c.Member.Slots.ChangeCode(ctx, c.Actor, label, f.FullCode("old"), f.Code("new"))
+			return done, c.Member.Slots.ChangeCode(ctx, c.Caller(), label, f.FullCode("old"), f.Code("new"))
 		}
 		if same.Settled && c.Answer != nil {
 			c.Answer.Unchanged = unchanged // only a page of results shows this in place of the refusal

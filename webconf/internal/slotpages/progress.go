@@ -24,8 +24,8 @@ func detach(c *base.Call, work func(context.Context) error) (job string, err err
 // page of results shows the progress; see base.Route.Lengthy.
 func createOrDetach(c *base.Call, n slots.NewSlot) (job string, err error) {
 	member := c.Member
-	actor := c.Actor
-	create := func(ctx context.Context) error { return member.Slots.Create(ctx, actor, n) }
+	caller := c.Caller()
+	create := func(ctx context.Context) error { return member.Slots.Create(ctx, caller, n) }
 	if len(c.Review.Nodes) > 1 {
 		return "", create(c.Request().Context())
 	}

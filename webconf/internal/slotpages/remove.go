@@ -35,12 +35,12 @@ func (v SlotActionView) Leaving() situation.SomeNodes { return v.selected() }
 func removeSlot(c *base.Call) error {
 	label := c.Param("label")
 	f := c.ReadForm("remove")
-	ctx := c.Request().Context()
+	caller := c.Caller()
 	if f.Text("confirm") != "" {
-		ctx = fsm.AcceptNoLoss(ctx)
+		caller = caller.AcceptNoLoss()
 	}
 
-	l, err := c.Member.Slots.Remove(ctx, c.Actor, label, false)
+	l, err := c.Member.Slots.Remove(c.Request().Context(), caller, label, false)
 	if err != nil {
 		return c.ShowAgain(f, "", err, showSlotAction("remove"))
 	}
@@ -132,7 +132,7 @@ func forgetSlot(c *base.Call) error {
 		return showForget(c, f)
 	}
 
-	if _, err := c.Member.Slots.Forget(c.Request().Context(), c.Actor, label, true); err != nil {
+	if _, err := c.Member.Slots.Forget(c.Request().Context(), c.Caller(), label, true); err != nil {
 		return c.ShowAgain(f, "", err, showForget)
 	}
 	return c.Done("/slots", fmt.Sprintf("The protections of the removed tokens of slot %s are forgotten.", label))

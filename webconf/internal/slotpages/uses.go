@@ -107,7 +107,7 @@ func setUses(c *base.Call) error {
 		}
 	}
 
-	_, err = c.Member.Slots.SetPartition(c.Request().Context(), c.Actor, q)
+	_, err = c.Member.Slots.SetPartition(c.Request().Context(), c.Caller(), q)
 	switch {
 	case err == nil:
 		return c.Done(paths.Slot(label), fmt.Sprintf("What slot %s may be used for has been saved.", label))

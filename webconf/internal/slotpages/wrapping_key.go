@@ -48,9 +48,9 @@ func setWrappingKey(c *base.Call) (err error) {
 	done := "The wrapping key is chosen. Each token now tests whether it has it."
 	if f.Has("none", "yes") {
 		done = "The slot no longer uses a wrapping key."
-		_, err = c.Member.Cluster.Apply(ctx, &fsm.SetWrappingKey{Slot: label}, c.Actor)
+		_, err = c.Member.Cluster.Apply(ctx, &fsm.SetWrappingKey{Slot: label}, c.Caller())
 	} else {
-		err = c.Member.Slots.UseWrappingKey(ctx, c.Actor, label, f.Text("name"), f.Text("holders"))
+		err = c.Member.Slots.UseWrappingKey(ctx, c.Caller(), label, f.Text("name"), f.Text("holders"))
 	}
 	if err != nil {
 		return c.ShowAgain(f, "", err, showWrappingKey)
