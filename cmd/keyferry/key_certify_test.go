@@ -70,6 +70,20 @@ func TestCertifyCommands(t *testing.T) {
 		"Subject CN=Issuing (before: CN=Issuing,OU=PKI)", "Name constraints none (before: permitted DNS:example.com)",
 		"CRL addresses none (before: ldap:///CN=Root,DC=example)", "Warning The subject changes")
 	run(renew, "Subject CN=Issuing,OU=PKI", "Issuer CN=Root")
+
+	const history = "keys certificate-history IssuingCA issuing"
+	var status issuing.Status
+	if err := json.Unmarshal([]byte(run(history+" -o json")), &status); err != nil || len(status.Earlier) != 1 {
+		t.Fatalf("the earlier certificates are %+v: %v", status.Earlier, err)
+	}
+
+	putBack := history + " " + status.Earlier[0].SHA256 + " --put-back --confirm"
+	run(putBack+" --dry-run", "Nothing was changed")
+	run(putBack)
+	if err := json.Unmarshal([]byte(run(history+" -o json")), &status); err != nil || strings.Contains(putBack, status.Earlier[0].SHA256) {
+		t.Errorf("the certificate is still an earlier one: %+v, %v", status.Earlier, err)
+	}
+
 	run("keys create IssuingCA www")
 	run("keys certify IssuingCA www --purpose tls --host www.example.com --ca issuing", "Issuer CN=Issuing,OU=PKI Its issuer CN=Root")
 	run("slots deactivate RootCA")
