@@ -17,7 +17,6 @@ import (
 
 // A stoppedCluster is what the released program reported about the nodes in testdata/clusters.
 type stoppedCluster struct {
-	Time    string
 	Code    string
 	Stopped map[string]storedHashes // by node
 }
@@ -54,7 +53,7 @@ func testReleasedCluster(t *testing.T, r release) {
 			c.Peer.Listen = fmt.Sprint("127.0.0.1:", r.peerPort(i))
 			c.Peer.Address = c.Peer.Listen
 		})
-		nodes = append(nodes, &releasedNode{loneNode: lone, releasedFacts: releasedFacts{Time: facts.Time, Code: facts.Code}, from: r})
+		nodes = append(nodes, &releasedNode{loneNode: lone, releasedFacts: releasedFacts{Code: facts.Code}, from: r})
 
 		s := storedState(t, home)
 		got := storedHashes{Index: s.Index, State: s.Hash(), Audit: s.Audit[len(s.Audit)-1].Hash}
@@ -64,7 +63,7 @@ func testReleasedCluster(t *testing.T, r release) {
 	}
 
 	for _, n := range nodes {
-		n.startInThePast()
+		n.start() // with the real time, because nodes check the certificates of their peers by that
 	}
 	for _, n := range nodes {
 		n.activate(demoCA)
