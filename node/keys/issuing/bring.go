@@ -155,20 +155,8 @@ type storeFunc func(context.Context, hsm.Key) error
 // bring imports a key as an act. origin says in the audit log where it is from. prepare is called after the review, before the act.
 func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n NewKey, key hsm.Key, origin string,
 	prepare func(*hsm.Token) (storeFunc, error)) (Created, error) {
-	what, err := i.resolvePurpose(slot, n.Kind, func(kind string) string { return kind })
+	what, original, err := i.resolveImport(slot, &n, &key)
 	if err != nil {
-		return Created{}, err
-	}
-
-	held, original := i.originalOf(slot, key.Public)
-	if original {
-		if key, err = i.asOriginal(slot, held, key, n); err != nil {
-			return Created{}, err
-		}
-		n.Label = held.Label
-		n.Kind = "" // the key keeps its purpose
-		what = i.h.State().KeyKind(slot, held.Fingerprint)
-	} else if _, err := n.checkNames(); err != nil { // it may have been an original a moment ago
 		return Created{}, err
 	}
 
@@ -189,7 +177,7 @@ func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n N
 	made := i.created(slot, key)
 	made.Limit = deriveWarning(made.Type, n.Decrypt)
 	if original {
-		made.Label = held.Label // the key may have only the label of its certificate
+		made.Label = n.Label // the key may have only the label of its certificate
 	}
 
 	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
@@ -232,6 +220,29 @@ func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n N
 		made.Protection = sealing.ForOriginal(i.h.State(), slot, made.Fingerprint)
 	}
 	return made, err
+}
+
+// resolveImport returns the purpose of a key to import, and whether it is the original of a key in the slot. For an original, it changes n
+// and key to the names that the slot has.
+func (i *Issuing) resolveImport(slot string, n *NewKey, key *hsm.Key) (purpose string, original bool, err error) {
+	purpose, err = i.resolvePurpose(slot, n.Kind, func(kind string) string { return kind })
+	if err != nil {
+		return "", false, err
+	}
+
+	held, original := i.originalOf(slot, key.Public)
+	if !original {
+		_, err := n.checkNames() // it may have been an original a moment ago
+		return purpose, false, err
+	}
+
+	if *key, err = i.asOriginal(slot, held, *key, *n); err != nil {
+		return "", false, err
+	}
+
+	n.Label = held.Label
+	n.Kind = "" // the key keeps its purpose
+	return i.h.State().KeyKind(slot, held.Fingerprint), true, nil
 }
 
 // checkImportable refuses a key if the token has it already, or uses its names. It returns the objects of the token.
